@@ -3,10 +3,10 @@ description: Migrates OpenBao on Kubernetes from one node on file storage to thr
 runtime:
   name: nodejs
   options:
-    # program.cjs runs the TypeScript of index.ts; types are checked by `npm run check`.
+    # The file that `main` names loads index.ts, so Pulumi compiles nothing.
     typescript: false
     packagemanager: npm
-main: program.cjs
+main: program.mjs
 # The config keys. In Pulumi.STACK.yaml, each is written as `openbao-migration:KEY`. Each description begins
 # with the key's type. There is no `type:` member, because Pulumi would stop at the first value of a wrong
 # type, before the gate can report all errors at once with their remedies. An empty default means "not set".

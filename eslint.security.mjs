@@ -98,7 +98,7 @@ const noWrite = {
 function rulesFor(path) {
   const isIn = (paths) => paths.some((one) => path.startsWith(one));
   const patterns = CAPABILITIES.filter(({ files }) => !isIn(files)).map(({ from, names }) => ({
-    regex: from,
+    regex: from.replaceAll("$", String.raw`(\.[jt]s)?$`),
     ...(names && { importNames: names }),
     allowTypeImports: true,
     message: NOT_LISTED,

@@ -1,53 +1,56 @@
 import * as pulumi from "@pulumi/pulumi";
-import { readConfig } from "./config";
-import { reaches } from "./components/config/configSchema";
-import { lastDone } from "./components/cluster/journal";
-import { passGate } from "./components/gate/gate";
-import { valueOr } from "./components/gate/read/observed";
-import { planPartsOf } from "./components/gate/derived/planParts";
-import { isDataMigrated } from "./components/gate/derived/progress";
-import { plannedServiceValues } from "./components/gate/derived/servicePlan";
+import { readConfig } from "./config.ts";
+import { reaches } from "./components/config/configSchema.ts";
+import { lastDone } from "./components/cluster/journal.ts";
+import { passGate } from "./components/gate/gate.ts";
+import { valueOr } from "./components/gate/read/observed.ts";
+import { planPartsOf } from "./components/gate/derived/planParts.ts";
+import { isDataMigrated } from "./components/gate/derived/progress.ts";
+import { plannedServiceValues } from "./components/gate/derived/servicePlan.ts";
 import {
   dutiesOutput,
   exportAfter,
   exportEarly,
   outageWarning,
   targetOf,
-} from "./components/stages/stackOutputs";
-import { shareSettings } from "./components/stages/shareSettings";
-import { readLiveConfig } from "./components/stages/liveConfig";
+} from "./components/stages/stackOutputs.ts";
+import { shareSettings } from "./components/stages/shareSettings.ts";
+import { readLiveConfig } from "./components/stages/liveConfig.ts";
 import {
   policiesDigest,
   policyForms,
   restrictedDirections,
   unusualLabels,
-} from "./components/stages/restrictedDirections";
-import { BackupStage, keySecretVersion } from "./components/stages/backupStage";
-import { CleanupStage } from "./components/stages/cleanupStage";
-import { CutoverStage } from "./components/stages/cutoverStage";
-import { HardenStage } from "./components/stages/hardenStage";
-import { LandStage } from "./components/stages/landStage";
-import { NetworkStage } from "./components/stages/networkStage";
-import { ReplicasStage } from "./components/stages/replicasStage";
-import { RollbackStage } from "./components/stages/rollbackStage";
-import { VerifyStage } from "./components/stages/verifyStage";
-import { rollbackAttemptTime } from "./components/run/rollbackState";
-import { readableConfig } from "./components/config/readableConfig";
-import { readJournalOf } from "./components/run/releaseJournal";
-import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
-import { storeFactsIn } from "./components/gate/approval/raftDifferences";
-import { StageChain } from "./components/stages/stageChain";
+} from "./components/stages/restrictedDirections.ts";
+import { BackupStage, keySecretVersion } from "./components/stages/backupStage.ts";
+import { CleanupStage } from "./components/stages/cleanupStage.ts";
+import { CutoverStage } from "./components/stages/cutoverStage.ts";
+import { HardenStage } from "./components/stages/hardenStage.ts";
+import { LandStage } from "./components/stages/landStage.ts";
+import { NetworkStage } from "./components/stages/networkStage.ts";
+import { ReplicasStage } from "./components/stages/replicasStage.ts";
+import { RollbackStage } from "./components/stages/rollbackStage.ts";
+import { VerifyStage } from "./components/stages/verifyStage.ts";
+import { rollbackAttemptTime } from "./components/run/rollbackState.ts";
+import { readableConfig } from "./components/config/readableConfig.ts";
+import { readJournalOf } from "./components/run/releaseJournal.ts";
+import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles.ts";
+import { storeFactsIn } from "./components/gate/approval/raftDifferences.ts";
+import { StageChain } from "./components/stages/stageChain.ts";
+
+/** The gate. A test gives it a cluster in memory. */
+type CheckCluster = (config: ReturnType<typeof readConfig>) => ReturnType<typeof passGate>;
 
 /**
  * The Pulumi program. It reads the config, runs the gate's checks, and then declares the stages up to the
  * config key `stage`. Each stage depends on the previous one.
  */
-async function plan() {
+async function plan(checkCluster: CheckCluster) {
   const configured = readConfig();
   const gitWarnings = ignoreSensitiveFiles([readableConfig(configured)]);
   for (const warning of gitWarnings) await pulumi.log.warn(warning);
   // The gate only reads the cluster. It reports all findings at once, before the first resource is declared.
-  const gate = await passGate(configured);
+  const gate = await checkCluster(configured);
   const { config, state, kube, journal } = gate;
   // The gate gives backup.file its default, which depends on the cluster.
   const isDefaultFile = config.backup?.file !== readableConfig(configured).backup?.file;
@@ -101,9 +104,9 @@ async function plan() {
  * Runs the program, and logs an error instead of throwing it. Pulumi would present a thrown error as an unhandled
  * exception, with a stack trace. A logged error also fails the run, and changes nothing.
  */
-async function main() {
+export async function runProgram(checkCluster: CheckCluster) {
   try {
-    return await plan();
+    return await plan(checkCluster);
   } catch (error) {
     await pulumi.log.error(error instanceof Error ? error.message : String(error));
     process.exitCode = 1;
@@ -111,4 +114,4 @@ async function main() {
   }
 }
 
-export = main;
+export default () => runProgram(passGate);

@@ -1,9 +1,10 @@
-// Installs the npm packages if any is missing or has a different version than the lock file. This script uses
-// no npm package, because it runs before anything is installed.
+// Installs the npm packages if any is missing or has a different version than the lock file, and builds dist/ if a source
+// has changed. This script uses no npm package, because it runs before anything is installed.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isBuiltFromSources } from "../components/run/buildStamp.cjs";
 import { refuseOldNode } from "../components/run/refuseOldNode.cjs";
 import { refuseWindows } from "../components/run/refuseWindows.cjs";
 
@@ -27,17 +28,18 @@ function isInstalled() {
   });
 }
 
+function runOrExit(program, args) {
+  // The standard output of `npm pack` must contain only the name of the packed file. Errors still show.
+  const { status } = spawnSync(program, args, { cwd: root, stdio: ["inherit", "ignore", "inherit"] });
+  if (status !== 0) process.exit(status ?? 1);
+}
+
 refuseWindows();
 refuseOldNode();
 if (!isInstalled()) {
   console.error("Installing npm packages (npm ci) ...");
   // These two options override the settings that an outer npm command, such as `npm pack --dry-run`, passes on.
   const complete = ["--include=dev", "--dry-run=false"];
-  const quiet = ["--no-audit", "--no-fund", "--loglevel=error"];
-  const result = spawnSync("npm", ["ci", "--ignore-scripts", ...complete, ...quiet], {
-    cwd: root,
-    // The standard output of `npm pack` must contain only the name of the packed file. Errors still show.
-    stdio: ["inherit", "ignore", "inherit"],
-  });
-  process.exitCode = result.status ?? 1;
+  runOrExit("npm", ["ci", "--ignore-scripts", ...complete, "--no-audit", "--no-fund", "--loglevel=error"]);
 }
+if (!isBuiltFromSources()) runOrExit(process.execPath, ["package/build/build.ts"]);

@@ -1,10 +1,10 @@
 // npm test: runs the parts of parts.ts that the option selects.
-import { down, up } from "../rehearsal/cluster/cluster";
-import { ensureTools } from "../rehearsal/tools/tools";
-import { clusterRefusal, readMachine } from "./clusterNeeds";
-import { report, runHere, runIfInTime, runPart, runQuickParts } from "./partRunner";
-import { ON_A_CLUSTER, staticChecks, UNIT_TESTS, WITHOUT_CLUSTER, type Part } from "./parts";
-import { leftOutLines, runsIn, SCOPE, SCOPES } from "./scopes";
+import { down, up } from "../rehearsal/cluster/cluster.ts";
+import { ensureTools } from "../rehearsal/tools/tools.ts";
+import { clusterRefusal, readMachine } from "./clusterNeeds.ts";
+import { report, runHere, runIfInTime, runPart, runQuickParts } from "./partRunner.ts";
+import { ON_A_CLUSTER, staticChecks, UNIT_TESTS, WITHOUT_CLUSTER, type Part } from "./parts.ts";
+import { leftOutLines, runsIn, SCOPE, SCOPES } from "./scopes.ts";
 
 /** The time after CI's deadline in which the cluster may still be removed. */
 const REMOVAL_MS = 90_000;

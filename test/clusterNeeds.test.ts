@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { clusterRefusal } from "./clusterNeeds";
+import { clusterRefusal } from "./clusterNeeds.ts";
 
 describe("the check of the machine before the tests that need a cluster", () => {
   const refusal = (machine: object) =>

@@ -1,8 +1,8 @@
 // Finds out, before any test runs, whether this machine can run the throw-away cluster.
-import { debianProblem } from "../rehearsal/tools/debian";
-import { goProblem } from "../rehearsal/tools/goBuild";
-import { locate } from "../rehearsal/tools/locate";
-import { toolList } from "../rehearsal/tools/toolList";
+import { debianProblem } from "../rehearsal/tools/debian.ts";
+import { goProblem } from "../rehearsal/tools/goBuild.ts";
+import { locate } from "../rehearsal/tools/locate.ts";
+import { toolList } from "../rehearsal/tools/toolList.ts";
 
 export interface Machine {
   readonly platform: string;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { countOf, failureLines, failuresOf, skipLines, totalLine } from "./mochaCount";
+import { countOf, failureLines, failuresOf, skipLines, totalLine } from "./mochaCount.ts";
 
 const FAILED =
   "  ✔ one\n  1) two\n\n\n  1 passing (2s)\n  1 failing\n\n  1) a suite\n       two:\n     Error: why\n";

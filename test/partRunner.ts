@@ -1,9 +1,9 @@
 // Runs the parts of `npm test` and `npm run check`, keeps their results, and prints the number of tests as the last line.
 import { once } from "node:events";
-import { countOf, failureLines, failuresOf, hasSummary, skipLines, totalLine } from "./mochaCount";
-import { UNIT_TESTS, type Part } from "./parts";
-import { runCommand, type Outcome } from "./runCommand";
-import { fitsIn } from "./timeBudget";
+import { countOf, failureLines, failuresOf, hasSummary, skipLines, totalLine } from "./mochaCount.ts";
+import { UNIT_TESTS, type Part } from "./parts.ts";
+import { runCommand, type Outcome } from "./runCommand.ts";
+import { fitsIn } from "./timeBudget.ts";
 
 /** `.ci/run` names the second by which the tests must end. Whatever has not passed by then has failed. */
 const deadlineMs = Number(process.env["CI_DEADLINE"]) * 1000;

@@ -1,9 +1,9 @@
 // The fixed list of what `npm test` and `npm run check` run. Each part is a process, whose tests are counted by mocha's summary.
-import { TEST_BUILD_VERSION } from "../components/run/evidence/testBuild";
-import { TEST_BUILD_BINARY } from "../rehearsal/tools/toolList";
-import { SCENARIOS } from "./e2e/scenarios";
-import type { Timed } from "./timeBudget";
-import { ALL_DEAD_ENDS, SCENARIO, type Scope } from "./scopes";
+import { TEST_BUILD_VERSION } from "../components/run/evidence/testBuild.ts";
+import { TEST_BUILD_BINARY } from "../rehearsal/tools/toolList.ts";
+import { SCENARIOS } from "./e2e/scenarios.ts";
+import type { Timed } from "./timeBudget.ts";
+import { ALL_DEAD_ENDS, SCENARIO, type Scope } from "./scopes.ts";
 
 export interface Part extends Timed {
   readonly name: string;
@@ -26,7 +26,7 @@ const IN_MEMORY = ["--require", "./test/support/tempInMemory.cjs"];
 const ISOLATED = ["--require", "./test/support/noPulumiLogin.cjs"];
 
 function mocha(files: string, ...options: string[]): readonly string[] {
-  const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
+  const load = ["--no-config", "--require", "./test/support/rootHooks.ts"];
   return ["node_modules/.bin/mocha", "--exit", ...options, ...load, "--timeout", "3600000", files];
 }
 

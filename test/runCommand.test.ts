@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
-import { runCommand } from "./runCommand";
+import { runCommand } from "./runCommand.ts";
 
 describe("a command that npm test runs", () => {
   it("is counted by its mocha summary, plus one failure for a non-zero exit code", async () => {

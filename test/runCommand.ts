@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
-import { countOf, type Count } from "./mochaCount";
-import { quickStartEnv } from "./quickStart";
+import { countOf, type Count } from "./mochaCount.ts";
+import { quickStartEnv } from "./quickStart.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 

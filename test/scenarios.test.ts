@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { DELIVERIES } from "../components/config/deliveryConfig";
-import { METHOD_NAMES } from "../components/config/migrationMethod";
-import { WRITE_KEEPING_MODES } from "../components/config/rollbackMode";
-import { parseOptions } from "../rehearsal/options/parseOptions";
-import { argumentsOf, SCENARIOS } from "./e2e/scenarios";
+import { DELIVERIES } from "../components/config/deliveryConfig.ts";
+import { METHOD_NAMES } from "../components/config/migrationMethod.ts";
+import { WRITE_KEEPING_MODES } from "../components/config/rollbackMode.ts";
+import { parseOptions } from "../rehearsal/options/parseOptions.ts";
+import { argumentsOf, SCENARIOS } from "./e2e/scenarios.ts";
 
 describe("the table of end-to-end test scenarios", () => {
   const rehearsals = SCENARIOS.flatMap((row) => ("options" in row ? [parseOptions(argumentsOf(row))] : []));

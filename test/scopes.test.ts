@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { ON_A_CLUSTER, staticChecks, UNIT_TESTS, WITHOUT_CLUSTER } from "./parts";
-import { leftOutLines, runsIn, type Scope } from "./scopes";
+import { ON_A_CLUSTER, staticChecks, UNIT_TESTS, WITHOUT_CLUSTER } from "./parts.ts";
+import { leftOutLines, runsIn, type Scope } from "./scopes.ts";
 
 describe("the scopes of npm test", () => {
   const partsOf = (scope: Scope) =>

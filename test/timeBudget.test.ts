@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { ON_A_CLUSTER } from "./parts";
-import { fitsIn } from "./timeBudget";
+import { ON_A_CLUSTER } from "./parts.ts";
+import { fitsIn } from "./timeBudget.ts";
 
 describe("the time budget of CI", () => {
   const essential = { minutes: 9, isEssential: true } as const;

@@ -1,16 +1,16 @@
 // Proves that a kubeconfig leads to the namespace that a stack was made for. Names do not prove it, because k3s, for
 // example, calls every context "default". Sending a key or token and changing the cluster both require the result.
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import { clean } from "../text/text";
-import { kubectl, setConfig } from "../config/commands";
-import { configKey } from "../config/configSchema";
-import type { RemedyPart } from "../config/remedy";
-import { readKeyFile } from "../openbao/keys/keyFile";
-import { unlessNoKey } from "../openbao/keys/keySecret";
-import { isProvenKey } from "../openbao/keys/unsealMethod";
-import type { TrustedServer } from "../openbao/podTrust";
-import { readJournalOf } from "../run/releaseJournal";
-import { Refused } from "../run/step";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import { clean } from "../text/text.ts";
+import { kubectl, setConfig } from "../config/commands.ts";
+import { configKey } from "../config/configSchema.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { readKeyFile } from "../openbao/keys/keyFile.ts";
+import { unlessNoKey } from "../openbao/keys/keySecret.ts";
+import { isProvenKey } from "../openbao/keys/unsealMethod.ts";
+import type { TrustedServer } from "../openbao/podTrust.ts";
+import { readJournalOf } from "../run/releaseJournal.ts";
+import { Refused } from "../run/step.ts";
 
 /** What a stack knows about its server. */
 export interface Expectation extends TrustedServer {

@@ -1,16 +1,16 @@
 // The only file that opens a connection to an OpenBao server. Each connection is a port-forward to one pod, and is used
 // only after the API server has said whose pod that is.
-import { controllerOf, isServerPod } from "../cluster/podOwner";
-import type { KubeReader } from "../cluster/kubeClient";
-import { podsPath } from "../cluster/paths";
-import { podAgent, type PodTls } from "../cluster/podSocket";
-import { openBaoOver, type StatusClient, type StreamingOpenBao } from "../openbao/openBaoClient";
-import { requireLoopbackAdmitted } from "../openbao/podListeners";
-import { ordinalOf } from "../cluster/readWorkload";
-import { podTrust, type TrustedServer } from "../openbao/podTrust";
-import type { QuotaWait } from "../openbao/quota/rateLimited";
-import { sharedWhileRunning } from "../run/sharedWhileRunning";
-import type { ProvenTarget } from "./provenTarget";
+import { controllerOf, isServerPod } from "../cluster/podOwner.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { podAgent, type PodTls } from "../cluster/podSocket.ts";
+import { openBaoOver, type StatusClient, type StreamingOpenBao } from "../openbao/openBaoClient.ts";
+import { requireLoopbackAdmitted } from "../openbao/podListeners.ts";
+import { ordinalOf } from "../cluster/readWorkload.ts";
+import { podTrust, type TrustedServer } from "../openbao/podTrust.ts";
+import type { QuotaWait } from "../openbao/quota/rateLimited.ts";
+import { sharedWhileRunning } from "../run/sharedWhileRunning.ts";
+import type { ProvenTarget } from "./provenTarget.ts";
 
 const API_PORT = 8200;
 

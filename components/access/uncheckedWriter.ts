@@ -1,7 +1,7 @@
 // The clients that can change the cluster without a check of the Lease. SECURITY.md lists the files that may
 // import this one.
-import type { KubeClient } from "../cluster/kubeClient";
-import type { ProvenTarget } from "./provenTarget";
+import type { KubeClient } from "../cluster/kubeClient.ts";
+import type { ProvenTarget } from "./provenTarget.ts";
 
 export function uncheckedWriter(target: ProvenTarget): KubeClient {
   // A KubeReader is the same object as a KubeClient. Only its type keeps it from writing.

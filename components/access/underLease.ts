@@ -1,17 +1,17 @@
 // The one way in which steps and commands change Kubernetes or OpenBao. Each write first checks the Lease, so a run that
 // another has taken over stops at its next write (F9). During a pause, that check includes the pause (F53).
 import { once } from "node:events";
-import { type KubeClient, KubeError } from "../cluster/kubeClient";
-import { changesNothing, type Query } from "../cluster/kubeTransport";
-import { type OwnedLease, LeaseHeld } from "../cluster/lease";
-import { writeAfterCheck } from "../cluster/link/retryAfter";
-import { hasServerName } from "../cluster/podOwner";
-import { streaming, type OpenBao, type StreamingOpenBao } from "../openbao/openBaoClient";
-import { isUnsealPath } from "../openbao/openBaoStatus";
-import { sharedWhileRunning } from "../run/sharedWhileRunning";
-import { type StepContext, Refused } from "../run/step";
-import { markChecked, withoutLeaseCheck } from "./uncheckedWriter";
-import type { InputField } from "../run/stepInput";
+import { type KubeClient, KubeError } from "../cluster/kubeClient.ts";
+import { changesNothing, type Query } from "../cluster/kubeTransport.ts";
+import { type OwnedLease, LeaseHeld } from "../cluster/lease.ts";
+import { writeAfterCheck } from "../cluster/link/retryAfter.ts";
+import { hasServerName } from "../cluster/podOwner.ts";
+import { streaming, type OpenBao, type StreamingOpenBao } from "../openbao/openBaoClient.ts";
+import { isUnsealPath } from "../openbao/openBaoStatus.ts";
+import { sharedWhileRunning } from "../run/sharedWhileRunning.ts";
+import { type StepContext, Refused } from "../run/step.ts";
+import { markChecked, withoutLeaseCheck } from "./uncheckedWriter.ts";
+import type { InputField } from "../run/stepInput.ts";
 
 type Check = OwnedLease["assertHeld"];
 

@@ -1,5 +1,5 @@
 // Which chart has rendered a server, and the chart to which an upgrade of OpenBao leads.
-import { labelsAt } from "../cluster/fields";
+import { labelsAt } from "../cluster/fields.ts";
 
 /** The newest official chart that this program is tested with. */
 export const CURRENT_CHART = "0.30.9";

@@ -1,4 +1,4 @@
-import { isAtLeast, versionNumbers } from "../text/version";
+import { isAtLeast, versionNumbers } from "../text/version.ts";
 
 /** The name and version of a chart. */
 export interface ChartId {

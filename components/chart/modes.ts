@@ -1,5 +1,5 @@
 // The Helm values that select the chart's modes: standalone for file storage, and HA with Raft.
-import { helmValues, pathOf, valueIn, VALUES, type HelmValues } from "./values";
+import { helmValues, pathOf, valueIn, VALUES, type HelmValues } from "./values.ts";
 
 export type ChartMode = "standalone" | "raft" | "ha-without-raft" | "dev" | "off";
 

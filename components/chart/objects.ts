@@ -1,7 +1,7 @@
 // The Kubernetes objects that the official chart renders: their names, and which of them depend on the mode. `release`
 // is the name of the StatefulSet, from which the chart derives the other names.
-import type { KubeObject } from "../cluster/kubeObject";
-import { VALUES } from "./values";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { VALUES } from "./values.ts";
 
 export const configMapName = (release: string): string => `${release}-config`;
 export const snapshotConfigMapName = (release: string): string => `${release}-snapshot`;

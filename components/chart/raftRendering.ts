@@ -1,8 +1,8 @@
 // What the official chart renders differently on Raft, derived from the objects of a standalone server.
 import type { V1Service, V1StatefulSet } from "@kubernetes/client-node";
-import { at, isMap, nameOf } from "../cluster/fields";
-import type { KubeObject } from "../cluster/kubeObject";
-import { serverContainer } from "../cluster/serverContainer";
+import { at, isMap, nameOf } from "../cluster/fields.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
 import {
   ACTIVE_LABEL,
   activeService,
@@ -13,8 +13,8 @@ import {
   snapshotConfigMapName,
   standbyService,
   uiService,
-} from "./objects";
-import { valueIn, VALUES } from "./values";
+} from "./objects.ts";
+import { valueIn, VALUES } from "./values.ts";
 
 /** Evaluates a switch that is on by default. The chart compares it as text. */
 export function isEnabled(values: unknown, name: string): boolean {

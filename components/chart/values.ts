@@ -1,7 +1,7 @@
 // The Helm values of the official OpenBao chart that this program reads, writes or names in a message. No other
 // folder spells their paths. Some paths are also stored in clusters, so read
 // docs/extending.md#when-the-chart-renames-a-value before you change one.
-import { at } from "../cluster/fields";
+import { at } from "../cluster/fields.ts";
 
 export const VALUES = {
   server: "server",

@@ -1,10 +1,10 @@
 import { existsSync, lstatSync, realpathSync } from "node:fs";
 import { dirname, join, normalize, sep } from "node:path";
-import { blobTexts, git } from "./git";
-import { noFile, refusal } from "../run/landRefusal";
-import { plannedCommits } from "./commits";
-import type { LandPlan } from "./landPlan";
-import type { Texts } from "./texts";
+import { blobTexts, git } from "./git.ts";
+import { noFile, refusal } from "../run/landRefusal.ts";
+import { plannedCommits } from "./commits.ts";
+import type { LandPlan } from "./landPlan.ts";
+import type { Texts } from "./texts.ts";
 
 /**
  * Returns the files that the planned commits would change if they were made on top of commit `ref`. Writes

@@ -1,9 +1,9 @@
 import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
-import { git, gitRaw, gitErrorText } from "./git";
-import { refusal, type LandRefusal } from "../run/landRefusal";
-import { remedyOf, withRemedy } from "../config/remedy";
-import { git as gitCommand } from "../config/commands";
+import { git, gitRaw, gitErrorText } from "./git.ts";
+import { refusal, type LandRefusal } from "../run/landRefusal.ts";
+import { remedyOf, withRemedy } from "../config/remedy.ts";
+import { git as gitCommand } from "../config/commands.ts";
 
 /**
  * The files that git keeps in its directory during an unfinished operation, each with a description and a

@@ -1,17 +1,17 @@
 // The files that the config names may show only a part of this cluster's Helm values. The rest comes from an overlay's
 // other patches, from spec.valuesFrom or from other values files. So each edit is also computed from the cluster's values.
 import { isDeepStrictEqual } from "node:util";
-import { enablesRaft } from "../chart/modes";
-import { pathOf, VALUES } from "../chart/values";
-import { editedValues, wholePaths, wholeValueOf, type ValuesEdit } from "../openbao/config/hardenedValues";
-import { valueHasCredential } from "../openbao/config/literalCredentials";
-import type { ClusterVariables } from "../release/landing";
-import { valueDifferences } from "../release/values/valueDifferences";
-import { refusal } from "../run/landRefusal";
-import { clean } from "../text/text";
-import { isSubstituted, substituted, type DescribedRelease, type ReleaseDocument } from "./releaseDocument";
-import type { YamlPath } from "./yamlEdit";
-import { valueAt } from "./yamlFile";
+import { enablesRaft } from "../chart/modes.ts";
+import { pathOf, VALUES } from "../chart/values.ts";
+import { editedValues, wholePaths, wholeValueOf, type ValuesEdit } from "../openbao/config/hardenedValues.ts";
+import { valueHasCredential } from "../openbao/config/literalCredentials.ts";
+import type { ClusterVariables } from "../release/landing.ts";
+import { valueDifferences } from "../release/values/valueDifferences.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { clean } from "../text/text.ts";
+import { isSubstituted, substituted, type DescribedRelease, type ReleaseDocument } from "./releaseDocument.ts";
+import type { YamlPath } from "./yamlEdit.ts";
+import { valueAt } from "./yamlFile.ts";
 
 type Values = Record<string, unknown>;
 

@@ -1,7 +1,7 @@
 import { normalize } from "node:path";
-import { changeGit, git, gitErrorText } from "./git";
-import { refusal } from "../run/landRefusal";
-import { discardLeftovers } from "./leftovers";
+import { changeGit, git, gitErrorText } from "./git.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { discardLeftovers } from "./leftovers.ts";
 
 const FALLBACK_IDENTITY = {
   "user.name": "openbao-raft-migration",

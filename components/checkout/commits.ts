@@ -1,18 +1,18 @@
-import type { HardenedValues, ValuesEdit } from "../openbao/config/hardenedValues";
-import { planSealEdits, sealEdit } from "./sealEdit";
-import { helmReleaseEdit, raftEdits } from "./helmReleaseEdit";
-import { PATCH_HEADER, patchEdit } from "./patchEdit";
-import { listPatch } from "./patchListing";
-import type { ValuesInGit } from "./clusterEdits";
-import type { LandPlan } from "./landPlan";
-import { requireText, type Texts } from "./texts";
-import { kustomizationOf, networkPolicyEdit, type PolicyFile } from "./networkPolicyEdit";
-import { releaseFilePaths, variablesIn } from "./renderedValues";
-import { replicaFloorEdit } from "./replicaFloorEdit";
-import { talosEdit } from "./talosEdit";
-import { variablesEdit } from "./variablesEdit";
-import { applicationEdit, valuesFileEdit } from "./overrideEdit";
-import { amount } from "../text/text";
+import type { HardenedValues, ValuesEdit } from "../openbao/config/hardenedValues.ts";
+import { planSealEdits, sealEdit } from "./sealEdit.ts";
+import { helmReleaseEdit, raftEdits } from "./helmReleaseEdit.ts";
+import { PATCH_HEADER, patchEdit } from "./patchEdit.ts";
+import { listPatch } from "./patchListing.ts";
+import type { ValuesInGit } from "./clusterEdits.ts";
+import type { LandPlan } from "./landPlan.ts";
+import { requireText, type Texts } from "./texts.ts";
+import { kustomizationOf, networkPolicyEdit, type PolicyFile } from "./networkPolicyEdit.ts";
+import { releaseFilePaths, variablesIn } from "./renderedValues.ts";
+import { replicaFloorEdit } from "./replicaFloorEdit.ts";
+import { talosEdit } from "./talosEdit.ts";
+import { variablesEdit } from "./variablesEdit.ts";
+import { applicationEdit, valuesFileEdit } from "./overrideEdit.ts";
+import { amount } from "../text/text.ts";
 
 /** One commit that this program plans to make in the user's checkout. */
 export interface PlannedCommit {

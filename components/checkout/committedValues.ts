@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
-import { gitRaw as git } from "./git";
-import { refusal } from "../run/landRefusal";
-import { committedTexts } from "./changeSet";
-import { releaseFilePaths, renderedValues, type ReleaseFiles } from "./renderedValues";
-import { git as gitCommand } from "../config/commands";
+import { gitRaw as git } from "./git.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { committedTexts } from "./changeSet.ts";
+import { releaseFilePaths, renderedValues, type ReleaseFiles } from "./renderedValues.ts";
+import { git as gitCommand } from "../config/commands.ts";
 
 /** Matches the commit hash in a line of `git ls-remote`. */
 const COMMIT = /^([0-9a-f]{40,64})\t/;

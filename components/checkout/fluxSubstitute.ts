@@ -1,5 +1,5 @@
-import { LandRefusal } from "../run/landRefusal";
-import { UNKNOWN } from "../release/values/valueDifferences";
+import { LandRefusal } from "../run/landRefusal.ts";
+import { UNKNOWN } from "../release/values/valueDifferences.ts";
 
 /** Text after substitution, and the variables that had no value. */
 export interface Substituted {

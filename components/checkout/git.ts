@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { mutating } from "../cluster/failpoint";
-import { refusal } from "../run/landRefusal";
-import { gitEnvironment } from "../local/gitIgnore";
+import { mutating } from "../cluster/failpoint.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { gitEnvironment } from "../local/gitIgnore.ts";
 
 const TIMEOUT_MS = 30_000;
 

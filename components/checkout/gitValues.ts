@@ -1,7 +1,7 @@
-import type { GitValues } from "../release/landing";
-import type { StepInput } from "../run/stepInput";
-import { hasRemote, readCommittedValues, valuesAt } from "./committedValues";
-import { landFiles } from "./landPlan";
+import type { GitValues } from "../release/landing.ts";
+import type { StepInput } from "../run/stepInput.ts";
+import { hasRemote, readCommittedValues, valuesAt } from "./committedValues.ts";
+import { landFiles } from "./landPlan.ts";
 
 /** Returns the reader for the Helm values in the configured checkout, or undefined if there is no checkout. */
 export function gitValuesOf(input: StepInput<"git">): GitValues | undefined {

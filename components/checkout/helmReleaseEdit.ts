@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from "node:util";
-import { chartConfig } from "../openbao/config/chartConfig";
-import { readJoinRoute } from "../openbao/config/joinRoute";
-import type { RaftTuning } from "../openbao/config/retryJoin";
-import { sourceStorage } from "../openbao/config/serverConfig";
-import { deployedOptions } from "../openbao/config/deployedOptions";
-import { containsCredential, haRaftConfig, standaloneConfig } from "../openbao/config/targetValues";
-import { isVariableName } from "./fluxSubstitute";
-import { record } from "../openbao/openBaoStatus";
-import { refusal } from "../run/landRefusal";
-import { readReleaseDocument, valuesPath, type KnownVariables } from "./releaseDocument";
-import { withClusterConfig, type ClusterValues, type ValuesInGit } from "./clusterEdits";
-import { yamlEdit, type YamlEdit } from "./yamlEdit";
-import { merged } from "../release/values/mergeValues";
-import { removeStandaloneConfig } from "./unusedConfig";
-import { enablesRaft } from "../chart/modes";
-import { pathOf, valueIn, VALUES } from "../chart/values";
+import { chartConfig } from "../openbao/config/chartConfig.ts";
+import { readJoinRoute } from "../openbao/config/joinRoute.ts";
+import type { RaftTuning } from "../openbao/config/retryJoin.ts";
+import { sourceStorage } from "../openbao/config/serverConfig.ts";
+import { deployedOptions } from "../openbao/config/deployedOptions.ts";
+import { containsCredential, haRaftConfig, standaloneConfig } from "../openbao/config/targetValues.ts";
+import { isVariableName } from "./fluxSubstitute.ts";
+import { record } from "../openbao/openBaoStatus.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { readReleaseDocument, valuesPath, type KnownVariables } from "./releaseDocument.ts";
+import { withClusterConfig, type ClusterValues, type ValuesInGit } from "./clusterEdits.ts";
+import { yamlEdit, type YamlEdit } from "./yamlEdit.ts";
+import { merged } from "../release/values/mergeValues.ts";
+import { removeStandaloneConfig } from "./unusedConfig.ts";
+import { enablesRaft } from "../chart/modes.ts";
+import { pathOf, valueIn, VALUES } from "../chart/values.ts";
 
 /** The Raft settings to write into the HelmRelease in Git. */
 export interface HelmReleaseEditOptions extends RaftTuning, ClusterValues, KnownVariables {

@@ -1,16 +1,16 @@
-import { valueIn, VALUES } from "../chart/values";
-import type { MigrationConfig } from "../config/configSchema";
-import type { HardenedValues } from "../openbao/config/hardenedValues";
-import { joinTrust, type RaftTuning } from "../openbao/config/retryJoin";
-import { haRaftConfig } from "../openbao/config/targetValues";
-import { raftTiming } from "../config/raftClusterConfig";
-import type { RaftPolicyObject } from "../cluster/raftPolicyObjects";
-import type { ReleaseName } from "../release/release";
-import type { ClusterValues } from "./clusterEdits";
-import type { PolicyFile } from "./networkPolicyEdit";
-import type { ReleaseFiles } from "./renderedValues";
-import type { ValuesOverride } from "../release/landing";
-import { isMap } from "../cluster/fields";
+import { valueIn, VALUES } from "../chart/values.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import type { HardenedValues } from "../openbao/config/hardenedValues.ts";
+import { joinTrust, type RaftTuning } from "../openbao/config/retryJoin.ts";
+import { haRaftConfig } from "../openbao/config/targetValues.ts";
+import { raftTiming } from "../config/raftClusterConfig.ts";
+import type { RaftPolicyObject } from "../cluster/raftPolicyObjects.ts";
+import type { ReleaseName } from "../release/release.ts";
+import type { ClusterValues } from "./clusterEdits.ts";
+import type { PolicyFile } from "./networkPolicyEdit.ts";
+import type { ReleaseFiles } from "./renderedValues.ts";
+import type { ValuesOverride } from "../release/landing.ts";
+import { isMap } from "../cluster/fields.ts";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
 

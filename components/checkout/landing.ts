@@ -1,23 +1,23 @@
 import { lstatSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { mutating } from "../cluster/failpoint";
-import { assertInside, assertNoLinkLeadsOut, filesToChange } from "./changeSet";
-import type { LandPlan } from "./landPlan";
-import type { Texts } from "./texts";
-import { assertUsable, readCheckoutState } from "./checkoutState";
-import { commitFiles, fallbackIdentityArgs, switchTo } from "./commit";
-import { git } from "./git";
+import { mutating } from "../cluster/failpoint.ts";
+import { assertInside, assertNoLinkLeadsOut, filesToChange } from "./changeSet.ts";
+import type { LandPlan } from "./landPlan.ts";
+import type { Texts } from "./texts.ts";
+import { assertUsable, readCheckoutState } from "./checkoutState.ts";
+import { commitFiles, fallbackIdentityArgs, switchTo } from "./commit.ts";
+import { git } from "./git.ts";
 import {
   refuseHidden,
   refuseForeignChanges,
   replaceFile,
   classifyChanges,
   discardLeftovers,
-} from "./leftovers";
-import { renderedValues } from "./renderedValues";
-import { plannedCommits, type PlannedCommit } from "./commits";
+} from "./leftovers.ts";
+import { renderedValues } from "./renderedValues.ts";
+import { plannedCommits, type PlannedCommit } from "./commits.ts";
 
-export type { LandPlan } from "./landPlan";
+export type { LandPlan } from "./landPlan.ts";
 
 export interface LandResult {
   readonly branch: string;

@@ -1,13 +1,13 @@
 // Lists the Helm values that Kustomize patches set after the file to which this program commits. Such a patch would
 // undo the commit. Only the paths of the values are read, and no patch is applied.
-import { at, isMap, nameOf, textAt } from "../cluster/fields";
-import type { LiveInstallation } from "../release/liveInstallation";
-import { helmReleaseOf } from "../release/release";
-import type { PatchListing } from "./patchListing";
-import { parseDocuments } from "./readers/commitTree";
-import type { AppliedPatch, PatchLevel } from "./readers/findReaders";
-import { itemsAt } from "./readers/kustomizations";
-import { valuesPath } from "./releaseDocument";
+import { at, isMap, nameOf, textAt } from "../cluster/fields.ts";
+import type { LiveInstallation } from "../release/liveInstallation.ts";
+import { helmReleaseOf } from "../release/release.ts";
+import type { PatchListing } from "./patchListing.ts";
+import { parseDocuments } from "./readers/commitTree.ts";
+import type { AppliedPatch, PatchLevel } from "./readers/findReaders.ts";
+import { itemsAt } from "./readers/kustomizations.ts";
+import { valuesPath } from "./releaseDocument.ts";
 
 export interface LaterPatch {
   /** The patch's file, or a phrase such as "a patch in apps/kustomization.yaml". */

@@ -1,13 +1,13 @@
 import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
-import { assertInside, simulateCommits } from "./changeSet";
-import type { LandPlan } from "./landPlan";
-import type { CheckoutState } from "./checkoutState";
-import { changeGit, git } from "./git";
-import { refusal } from "../run/landRefusal";
-import { plannedCommits } from "./commits";
-import { temporaryPathFor } from "../local/privateFile";
-import { git as gitCommand } from "../config/commands";
+import { assertInside, simulateCommits } from "./changeSet.ts";
+import type { LandPlan } from "./landPlan.ts";
+import type { CheckoutState } from "./checkoutState.ts";
+import { changeGit, git } from "./git.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { plannedCommits } from "./commits.ts";
+import { temporaryPathFor } from "../local/privateFile.ts";
+import { git as gitCommand } from "../config/commands.ts";
 
 /**
  * The uncommitted changes in the working tree, divided into the leftovers of a killed run of this program and

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { labelsAt } from "../cluster/fields";
-import { statefulSetsPath } from "../cluster/paths";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { labelsAt } from "../cluster/fields.ts";
+import { statefulSetsPath } from "../cluster/paths.ts";
 import {
   ciliumPolicyObject,
   type Direction,
@@ -11,9 +11,9 @@ import {
   POLICY_NAME,
   type PolicyTarget,
   type RaftPolicyObject,
-} from "../cluster/raftPolicyObjects";
-import { refusal } from "../run/landRefusal";
-import { pulumi as pulumiCommand } from "../config/commands";
+} from "../cluster/raftPolicyObjects.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { pulumi as pulumiCommand } from "../config/commands.ts";
 
 type Policy = KubeObject & { spec?: { policyTypes?: readonly string[]; ingress?: object; egress?: object } };
 

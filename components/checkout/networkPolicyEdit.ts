@@ -1,11 +1,11 @@
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { isSeq } from "yaml";
-import type { RaftPolicyObject } from "../cluster/raftPolicyObjects";
-import { refusal } from "../run/landRefusal";
-import { putDocument } from "./putDocument";
-import { documentIndex, plain, valueAt, yamlFile } from "./yamlFile";
-import { yamlEdit } from "./yamlEdit";
+import type { RaftPolicyObject } from "../cluster/raftPolicyObjects.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { putDocument } from "./putDocument.ts";
+import { documentIndex, plain, valueAt, yamlFile } from "./yamlFile.ts";
+import { yamlEdit } from "./yamlEdit.ts";
 
 /** The network policies that stage network has created, and the file in Git that they are written to. */
 export interface PolicyFile {

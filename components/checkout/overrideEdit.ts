@@ -1,17 +1,17 @@
 // Writes into Git the Helm values that this program has applied on top of the user's. They are written exactly,
 // and not derived from the file again, because Argo CD reports any difference in the rendered config as OutOfSync.
 import { isDeepStrictEqual } from "node:util";
-import { isMap } from "../cluster/fields";
-import { containsCredential, haRaftConfig, singleServerConfig } from "../openbao/config/targetValues";
-import type { ValuesOverride } from "../release/landing";
-import { refusal } from "../run/landRefusal";
-import { onlyDocument } from "./releaseDocument";
-import { lineOf, yamlEdit, type YamlPath } from "./yamlEdit";
-import { documentIndex, plain, valueAt, yamlFile, type YamlFile } from "./yamlFile";
-import { SERVICE_VALUES } from "../release/values/serviceValues";
-import { removeStandaloneConfig } from "./unusedConfig";
-import { OWNED_VALUES } from "../chart/modes";
-import { pathOf, VALUES } from "../chart/values";
+import { isMap } from "../cluster/fields.ts";
+import { containsCredential, haRaftConfig, singleServerConfig } from "../openbao/config/targetValues.ts";
+import type { ValuesOverride } from "../release/landing.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { onlyDocument } from "./releaseDocument.ts";
+import { lineOf, yamlEdit, type YamlPath } from "./yamlEdit.ts";
+import { documentIndex, plain, valueAt, yamlFile, type YamlFile } from "./yamlFile.ts";
+import { SERVICE_VALUES } from "../release/values/serviceValues.ts";
+import { removeStandaloneConfig } from "./unusedConfig.ts";
+import { OWNED_VALUES } from "../chart/modes.ts";
+import { pathOf, VALUES } from "../chart/values.ts";
 
 /**
  * Returns the content of a Helm values file with the override written into it. The rest of the file is

@@ -2,23 +2,23 @@
 // below it alone. For Flux that is a Kustomize patch of the HelmRelease, and for Helm a second values file. Both
 // merge maps, replace lists, and remove a key whose value is null.
 import { isDeepStrictEqual } from "node:util";
-import { nameOf, textAt } from "../cluster/fields";
-import { editedValues, wholeValueOf, type ValuesEdit } from "../openbao/config/hardenedValues";
-import { helmReleaseOf } from "../release/release";
-import { merged } from "../release/values/mergeValues";
-import { refusal } from "../run/landRefusal";
-import { putDocument } from "./putDocument";
+import { nameOf, textAt } from "../cluster/fields.ts";
+import { editedValues, wholeValueOf, type ValuesEdit } from "../openbao/config/hardenedValues.ts";
+import { helmReleaseOf } from "../release/release.ts";
+import { merged } from "../release/values/mergeValues.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { putDocument } from "./putDocument.ts";
 import {
   readReleaseDocument,
   valuesPath,
   type DescribedRelease,
   type KnownVariables,
   type ReleaseDocument,
-} from "./releaseDocument";
-import { yamlEdit, type YamlPath } from "./yamlEdit";
-import { plain, valueAt, yamlFile } from "./yamlFile";
-import { yamlRemove } from "./yamlRemove";
-import type { ValuesInGit } from "./clusterEdits";
+} from "./releaseDocument.ts";
+import { yamlEdit, type YamlPath } from "./yamlEdit.ts";
+import { plain, valueAt, yamlFile } from "./yamlFile.ts";
+import { yamlRemove } from "./yamlRemove.ts";
+import type { ValuesInGit } from "./clusterEdits.ts";
 
 /** The first line of a patch that this program has created. */
 export const PATCH_HEADER =

@@ -1,10 +1,10 @@
 // Kustomize applies a patch only if a kustomization lists it. This file finds that kustomization, and adds the entry.
 import { posix } from "node:path";
-import { at, listAt, textAt } from "../cluster/fields";
-import { refusal } from "../run/landRefusal";
-import type { Texts } from "./texts";
-import { yamlEdit } from "./yamlEdit";
-import { plain, yamlFile } from "./yamlFile";
+import { at, listAt, textAt } from "../cluster/fields.ts";
+import { refusal } from "../run/landRefusal.ts";
+import type { Texts } from "./texts.ts";
+import { yamlEdit } from "./yamlEdit.ts";
+import { plain, yamlFile } from "./yamlFile.ts";
 
 const KUSTOMIZATION_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 

@@ -1,10 +1,10 @@
-import { ONLY_FOR_MIGRATED_SERVERS } from "../chart/modes";
-import { deliveryOf } from "../release/deliveryOf";
-import { amount } from "../text/text";
-import { describeSharing, type SharedFile } from "./sharedFiles";
-import type { ReleaseName } from "../release/release";
-import { lastDone, type JournalEntry } from "../cluster/journal";
-import { markdownCode, markdownText } from "../text/markdown";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../chart/modes.ts";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import { amount } from "../text/text.ts";
+import { describeSharing, type SharedFile } from "./sharedFiles.ts";
+import type { ReleaseName } from "../release/release.ts";
+import { lastDone, type JournalEntry } from "../cluster/journal.ts";
+import { markdownCode, markdownText } from "../text/markdown.ts";
 
 /** The input for the text of the pull request. */
 export interface PullRequest {

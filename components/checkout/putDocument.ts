@@ -1,6 +1,6 @@
-import { refusal } from "../run/landRefusal";
-import { plain, yamlFile } from "./yamlFile";
-import { toYaml } from "../text/toYaml";
+import { refusal } from "../run/landRefusal.ts";
+import { plain, yamlFile } from "./yamlFile.ts";
+import { toYaml } from "../text/toYaml.ts";
 
 /** A document that a YAML file must contain. `object` is its desired content. */
 export interface WantedDocument {

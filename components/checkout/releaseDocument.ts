@@ -1,10 +1,10 @@
-import { fluxSubstitute } from "./fluxSubstitute";
-import { helmReleaseOf, type ReleaseName } from "../release/release";
-import { UNKNOWN, valueDifferences } from "../release/values/valueDifferences";
-import { refusal } from "../run/landRefusal";
-import { lineOf } from "./yamlEdit";
-import { documentIndex, plain, start, valueAt, yamlFile, type YamlFile } from "./yamlFile";
-import type { ClusterVariables } from "../release/landing";
+import { fluxSubstitute } from "./fluxSubstitute.ts";
+import { helmReleaseOf, type ReleaseName } from "../release/release.ts";
+import { UNKNOWN, valueDifferences } from "../release/values/valueDifferences.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { lineOf } from "./yamlEdit.ts";
+import { documentIndex, plain, start, valueAt, yamlFile, type YamlFile } from "./yamlFile.ts";
+import type { ClusterVariables } from "../release/landing.ts";
 
 /** What this program knows about the variables that Flux substitutes into the file. */
 export interface KnownVariables extends Pick<ClusterVariables, "secretVariables" | "substitutes"> {

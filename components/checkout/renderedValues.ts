@@ -1,13 +1,13 @@
 import { parse } from "yaml";
-import { GO_YAML } from "../release/values/goYaml";
-import { isSubstituted, readReleaseDocument, substituted, type DescribedRelease } from "./releaseDocument";
-import { readPatch } from "./patchEdit";
-import { kustomizationsAbove, patchListing } from "./patchListing";
-import { requireText, type Texts } from "./texts";
-import { merged } from "../release/values/mergeValues";
-import { plain, valueAt, yamlFile } from "./yamlFile";
-import type { ClusterVariables } from "../release/landing";
-import { toYaml } from "../text/toYaml";
+import { GO_YAML } from "../release/values/goYaml.ts";
+import { isSubstituted, readReleaseDocument, substituted, type DescribedRelease } from "./releaseDocument.ts";
+import { readPatch } from "./patchEdit.ts";
+import { kustomizationsAbove, patchListing } from "./patchListing.ts";
+import { requireText, type Texts } from "./texts.ts";
+import { merged } from "../release/values/mergeValues.ts";
+import { plain, valueAt, yamlFile } from "./yamlFile.ts";
+import type { ClusterVariables } from "../release/landing.ts";
+import { toYaml } from "../text/toYaml.ts";
 
 /** The files in the checkout that determine the release's Helm values. */
 export interface ReleaseFiles extends DescribedRelease, ClusterVariables {

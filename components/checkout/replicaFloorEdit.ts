@@ -1,9 +1,9 @@
-import { matchesWildcard } from "../cluster/kyvernoWildcard";
-import { refusal } from "../run/landRefusal";
-import { substituted } from "./releaseDocument";
-import { documentIndex, plain, valueAt, yamlFile } from "./yamlFile";
-import { lineOf, type YamlPath } from "./yamlEdit";
-import { yamlRemove } from "./yamlRemove";
+import { matchesWildcard } from "../cluster/kyvernoWildcard.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { substituted } from "./releaseDocument.ts";
+import { documentIndex, plain, valueAt, yamlFile } from "./yamlFile.ts";
+import { lineOf, type YamlPath } from "./yamlEdit.ts";
+import { yamlRemove } from "./yamlRemove.ts";
 
 /** Identifies the server whose exemption is removed from a Kyverno policy. */
 export interface ReplicaFloorOptions {

@@ -1,14 +1,14 @@
 // Edits the Helm values in the user's Git checkout for stage harden, which replaces the stored unseal key
 // with auto-unseal or key holders. `hardenedValues` decides what changes, and this file applies that to the
 // YAML text.
-import { ServerConfigError } from "../openbao/config/hclTokens";
-import { hardenedValues, type HardenedValues, type ValuesEdit } from "../openbao/config/hardenedValues";
-import { refusal } from "../run/landRefusal";
-import { readReleaseDocument, valuesPath, type KnownVariables } from "./releaseDocument";
-import { withClusterValues, type ClusterValues, type ValuesInGit } from "./clusterEdits";
-import { yamlEdit } from "./yamlEdit";
-import { yamlRemove } from "./yamlRemove";
-import { sealCredentialProblem, USE_A_SECRET } from "../openbao/config/literalCredentials";
+import { ServerConfigError } from "../openbao/config/hclTokens.ts";
+import { hardenedValues, type HardenedValues, type ValuesEdit } from "../openbao/config/hardenedValues.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { readReleaseDocument, valuesPath, type KnownVariables } from "./releaseDocument.ts";
+import { withClusterValues, type ClusterValues, type ValuesInGit } from "./clusterEdits.ts";
+import { yamlEdit } from "./yamlEdit.ts";
+import { yamlRemove } from "./yamlRemove.ts";
+import { sealCredentialProblem, USE_A_SECRET } from "../openbao/config/literalCredentials.ts";
 
 /** When a value is removed, the comment above it is removed too if the comment contains this word. */
 const COMMENT_KEYWORD = "unseal";

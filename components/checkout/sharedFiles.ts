@@ -1,17 +1,17 @@
 // Finds out whether other clusters read the files that this program commits to. A server that gets the Helm values
 // for Raft without having been migrated starts with an empty store.
 import { posix } from "node:path";
-import type { MigrationConfig } from "../config/configSchema";
-import type { LiveInstallation } from "../release/liveInstallation";
-import { LandRefusal } from "../run/landRefusal";
-import { committedTexts } from "./changeSet";
-import type { Texts } from "./texts";
-import { laterPatches, type LaterPatch } from "./laterPatches";
-import { kustomizationOf } from "./networkPolicyEdit";
-import { readPatch } from "./patchEdit";
-import { kustomizationsAbove, patchListing } from "./patchListing";
-import { findReaders, type FileReaders } from "./readers/findReaders";
-import { readReleaseDocument, type DescribedRelease } from "./releaseDocument";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import type { LiveInstallation } from "../release/liveInstallation.ts";
+import { LandRefusal } from "../run/landRefusal.ts";
+import { committedTexts } from "./changeSet.ts";
+import type { Texts } from "./texts.ts";
+import { laterPatches, type LaterPatch } from "./laterPatches.ts";
+import { kustomizationOf } from "./networkPolicyEdit.ts";
+import { readPatch } from "./patchEdit.ts";
+import { kustomizationsAbove, patchListing } from "./patchListing.ts";
+import { findReaders, type FileReaders } from "./readers/findReaders.ts";
+import { readReleaseDocument, type DescribedRelease } from "./releaseDocument.ts";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
 

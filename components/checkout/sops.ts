@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { existsSync, lstatSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
-import { refusal, type LandRefusal } from "../run/landRefusal";
+import { refusal, type LandRefusal } from "../run/landRefusal.ts";
 
 const TIMEOUT_MS = 30_000;
 const MAX_BYTES = 4 << 20;

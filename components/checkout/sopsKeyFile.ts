@@ -1,16 +1,16 @@
 import { createHash } from "node:crypto";
 import { lstatSync, readFileSync, rmSync } from "node:fs";
 import { join, normalize, resolve } from "node:path";
-import { mutating } from "../cluster/failpoint";
-import { type KeySecretRef, shareNames } from "../openbao/keys/keySecret";
-import { temporaryPathFor, replacePrivateFile } from "../local/privateFile";
-import { readCommittedFile } from "./changeSet";
-import { assertUsable, readCheckoutState, type CheckoutState } from "./checkoutState";
-import { commitFiles, fallbackIdentityArgs, switchTo } from "./commit";
-import { git, tryPush } from "./git";
-import { refusal, type LandRefusal } from "../run/landRefusal";
-import { refuseForeignChanges } from "./leftovers";
-import { decryptObject, encryptObject, ruleFile } from "./sops";
+import { mutating } from "../cluster/failpoint.ts";
+import { type KeySecretRef, shareNames } from "../openbao/keys/keySecret.ts";
+import { temporaryPathFor, replacePrivateFile } from "../local/privateFile.ts";
+import { readCommittedFile } from "./changeSet.ts";
+import { assertUsable, readCheckoutState, type CheckoutState } from "./checkoutState.ts";
+import { commitFiles, fallbackIdentityArgs, switchTo } from "./commit.ts";
+import { git, tryPush } from "./git.ts";
+import { refusal, type LandRefusal } from "../run/landRefusal.ts";
+import { refuseForeignChanges } from "./leftovers.ts";
+import { decryptObject, encryptObject, ruleFile } from "./sops.ts";
 import {
   problemsOfEncrypted,
   keysIn,
@@ -21,9 +21,9 @@ import {
   containsKey,
   type Keys,
   type SecretManifest,
-} from "./sopsSecret";
-import { git as gitCommand } from "../config/commands";
-import { conceal } from "../openbao/keys/concealed";
+} from "./sopsSecret.ts";
+import { git as gitCommand } from "../config/commands.ts";
+import { conceal } from "../openbao/keys/concealed.ts";
 
 export const SOPS_KEY_SUBJECT = "feat(openbao): keep the new unseal key, encrypted by SOPS";
 

@@ -11,9 +11,9 @@ import {
   secretTexts,
   shareNames,
   unsealKeyOf,
-} from "../openbao/keys/keySecret";
-import { refusal } from "../run/landRefusal";
-import { conceal, reveal } from "../openbao/keys/concealed";
+} from "../openbao/keys/keySecret.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { conceal, reveal } from "../openbao/keys/concealed.ts";
 
 /** A Secret manifest as parsed from a file. Its values may be encrypted. */
 export interface SecretManifest {

@@ -1,7 +1,7 @@
-import { networkRule, RULE_NAME } from "./talosRule";
-import { refusal } from "../run/landRefusal";
-import { putDocument } from "./putDocument";
-import { plain, start, valueAt, yamlFile } from "./yamlFile";
+import { networkRule, RULE_NAME } from "./talosRule.ts";
+import { refusal } from "../run/landRefusal.ts";
+import { putDocument } from "./putDocument.ts";
+import { plain, start, valueAt, yamlFile } from "./yamlFile.ts";
 
 /** The options for adding a firewall rule to a Talos patch file. */
 export interface TalosEditOptions {

@@ -1,4 +1,4 @@
-import { RAFT_PORTS } from "../cluster/raftPolicyObjects";
+import { RAFT_PORTS } from "../cluster/raftPolicyObjects.ts";
 
 /** The name of the Talos firewall rule. A later run finds the rule by this name. */
 export const RULE_NAME = "openbao-raft";

@@ -1,4 +1,4 @@
-import { noFile } from "../run/landRefusal";
+import { noFile } from "../run/landRefusal.ts";
 
 /** File contents by path inside the checkout. A file that does not exist has no entry. */
 export type Texts = ReadonlyMap<string, string>;

@@ -1,8 +1,8 @@
-import { LandRefusal } from "../run/landRefusal";
-import type { YamlPath } from "./yamlEdit";
-import { plain, valueAt, yamlFile } from "./yamlFile";
-import { yamlRemove } from "./yamlRemove";
-import { pathOf, VALUES } from "../chart/values";
+import { LandRefusal } from "../run/landRefusal.ts";
+import type { YamlPath } from "./yamlEdit.ts";
+import { plain, valueAt, yamlFile } from "./yamlFile.ts";
+import { yamlRemove } from "./yamlRemove.ts";
+import { pathOf, VALUES } from "../chart/values.ts";
 
 /**
  * Removes the standalone config from Helm values that have just been switched to Raft, because the chart no

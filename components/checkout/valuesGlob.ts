@@ -1,8 +1,8 @@
 // Since Argo CD 3.4, an entry of `helm.valueFiles` may be a glob. Helm gets the matching files one after the other, so
 // their order decides which value wins.
 import { posix } from "node:path";
-import { CommitTree } from "./readers/commitTree";
-import { globMatcher } from "./readers/paths";
+import { CommitTree } from "./readers/commitTree.ts";
+import { globMatcher } from "./readers/paths.ts";
 
 /** Braces alone do not make a glob for Argo CD. */
 export function isValuesGlob(path: string): boolean {

@@ -1,11 +1,11 @@
 // The cluster does not show whether a chart in Git is a copy of OpenBao's, or has it as a dependency and passes on
 // only the values below its name. The values files in the checkout show it.
-import { VALUES } from "../chart/values";
-import type { ValuesOverride } from "../release/landing";
-import { LandRefusal } from "../run/landRefusal";
-import { readCommittedFile } from "./changeSet";
-import { matchingValuesFiles } from "./valuesGlob";
-import { plain, valueAt, yamlFile } from "./yamlFile";
+import { VALUES } from "../chart/values.ts";
+import type { ValuesOverride } from "../release/landing.ts";
+import { LandRefusal } from "../run/landRefusal.ts";
+import { readCommittedFile } from "./changeSet.ts";
+import { matchingValuesFiles } from "./valuesGlob.ts";
+import { plain, valueAt, yamlFile } from "./yamlFile.ts";
 
 /**
  * Returns the override with those paths first below which the Application's values files configure the server. That

@@ -1,7 +1,7 @@
 import { isScalar } from "yaml";
-import { refusal } from "../run/landRefusal";
-import { documentIndex, plain, start, valueAt, yamlFile } from "./yamlFile";
-import { yamlEdit } from "./yamlEdit";
+import { refusal } from "../run/landRefusal.ts";
+import { documentIndex, plain, start, valueAt, yamlFile } from "./yamlFile.ts";
+import { yamlEdit } from "./yamlEdit.ts";
 
 /** The variable to set in the ConfigMap of Flux variables in Git. */
 export interface VariablesEditOptions {

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { isCollection, isScalar, Scalar, type Document, type Node } from "yaml";
-import { refusal } from "../run/landRefusal";
-import { plain, refuseShared, start, valueAt, yamlFile, type YamlFile } from "./yamlFile";
-import { addEntry, startDocument, columnOf, replaceValue, type Collection } from "./yamlLines";
+import { refusal } from "../run/landRefusal.ts";
+import { plain, refuseShared, start, valueAt, yamlFile, type YamlFile } from "./yamlFile.ts";
+import { addEntry, startDocument, columnOf, replaceValue, type Collection } from "./yamlLines.ts";
 
 export type YamlPath = readonly (string | number)[];
 

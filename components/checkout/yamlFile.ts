@@ -1,7 +1,7 @@
 import { isAlias, isMap, isNode, isScalar, LineCounter, visit, type Document, type Scalar } from "yaml";
-import { refusal, type LandRefusal } from "../run/landRefusal";
-import { documentsOf, mistakeIn, yamlText } from "./yamlSource";
-import { at as fieldAt } from "../cluster/fields";
+import { refusal, type LandRefusal } from "../run/landRefusal.ts";
+import { documentsOf, mistakeIn, yamlText } from "./yamlSource.ts";
+import { at as fieldAt } from "../cluster/fields.ts";
 
 /** A parsed YAML file, which can translate offsets into line numbers. */
 export interface YamlFile {

@@ -1,7 +1,7 @@
 import { isCollection, isPair, isScalar, type Node, type YAMLMap, type YAMLSeq } from "yaml";
-import { start } from "./yamlFile";
-import { newline } from "./yamlSource";
-import { toYaml } from "../text/toYaml";
+import { start } from "./yamlFile.ts";
+import { newline } from "./yamlSource.ts";
+import { toYaml } from "../text/toYaml.ts";
 
 export type Collection = YAMLMap | YAMLSeq;
 

@@ -1,8 +1,8 @@
 import { isMap, isScalar, isSeq, type YAMLSeq } from "yaml";
-import { refusal } from "../run/landRefusal";
-import { lineOf, unsharedNode, verifyEdit, type YamlPath } from "./yamlEdit";
-import { plain, start, valueAt, yamlFile } from "./yamlFile";
-import { endOf, lineEnd } from "./yamlLines";
+import { refusal } from "../run/landRefusal.ts";
+import { lineOf, unsharedNode, verifyEdit, type YamlPath } from "./yamlEdit.ts";
+import { plain, start, valueAt, yamlFile } from "./yamlFile.ts";
+import { endOf, lineEnd } from "./yamlLines.ts";
 
 /**
  * Removes the list item or key at `path` from a YAML file, and parses the result to verify that nothing else

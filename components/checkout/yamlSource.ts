@@ -1,6 +1,6 @@
 import { LineCounter, parseAllDocuments, visit, type Document, type Scalar } from "yaml";
-import { GO_YAML } from "../release/values/goYaml";
-import { refusal } from "../run/landRefusal";
+import { GO_YAML } from "../release/values/goYaml.ts";
+import { refusal } from "../run/landRefusal.ts";
 
 /**
  * Returns the text of a YAML file, with a final line break added if it is missing.

@@ -1,8 +1,8 @@
 // Asks Pulumi's backend what needs neither an update nor the stack's passphrase.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { listAt, textAt } from "../cluster/fields";
-import { noSignUpEnv } from "../config/pulumiSignUp";
+import { listAt, textAt } from "../cluster/fields.ts";
+import { noSignUpEnv } from "../config/pulumiSignUp.ts";
 
 const LIMITS = { timeout: 30_000, maxBuffer: 256 * 1024 ** 2 };
 

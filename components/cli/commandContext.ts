@@ -1,23 +1,23 @@
 // Lets a command use the code of the steps without Pulumi. The command holds the Lease, and prints its messages itself.
-import { isDeadLocalProcess, runIdentity } from "../cluster/lease";
-import { clean } from "../text/text";
-import type { Place } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
-import { remedyOf, type RemedyPart } from "../config/remedy";
-import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess";
-import { readStatusFacts, type StatusFacts } from "../gate/read/readStatusFacts";
-import { hasExpired } from "../gate/waivers";
-import type { ContextOf, StepContext } from "../run/step";
-import { formatShareCount, isFurtherShare } from "../run/stepEvents";
-import { buildInput, parseInput } from "../run/stepInput";
-import { messageText } from "../run/stepOutput";
-import type { StepRecord } from "../run/stepRecord";
-import { inputOfStep } from "../steps/inputOfStep";
-import { loadStep } from "../steps/loadStep";
-import { exitCodeOf, runWithNext, withContexts } from "../steps/runStep";
-import { screenLines } from "./stage/progress";
-import { Interrupted, print, printError } from "./terminal";
-import { expectationOf, proveStackTarget } from "./stackTarget";
+import { isDeadLocalProcess, runIdentity } from "../cluster/lease.ts";
+import { clean } from "../text/text.ts";
+import type { Place } from "../config/commands.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { remedyOf, type RemedyPart } from "../config/remedy.ts";
+import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess.ts";
+import { readStatusFacts, type StatusFacts } from "../gate/read/readStatusFacts.ts";
+import { hasExpired } from "../gate/waivers.ts";
+import type { ContextOf, StepContext } from "../run/step.ts";
+import { formatShareCount, isFurtherShare } from "../run/stepEvents.ts";
+import { buildInput, parseInput } from "../run/stepInput.ts";
+import { messageText } from "../run/stepOutput.ts";
+import type { StepRecord } from "../run/stepRecord.ts";
+import { inputOfStep } from "../steps/inputOfStep.ts";
+import { loadStep } from "../steps/loadStep.ts";
+import { exitCodeOf, runWithNext, withContexts } from "../steps/runStep.ts";
+import { screenLines } from "./stage/progress.ts";
+import { Interrupted, print, printError } from "./terminal.ts";
+import { expectationOf, proveStackTarget } from "./stackTarget.ts";
 
 /** The step id under which a command's snapshot appears in the journal. */
 export const SNAPSHOT_STEP = "snapshot-command";

@@ -1,13 +1,13 @@
 // Asks the user for a decision, and carries out a yes.
-import { configSetArgv } from "../config/commands";
-import type { Decision } from "../gate/approval/decisions";
-import { withLiveAccess } from "../gate/read/liveAccess";
-import { prose } from "../text/prose";
-import { stackConfig } from "./stackFile";
-import { runPulumi } from "./stage/loggedPulumi";
-import type { Dialogue } from "./terminal";
-import { uncheckedWriter } from "../access/uncheckedWriter";
-import { proveTarget } from "../access/provenTarget";
+import { configSetArgv } from "../config/commands.ts";
+import type { Decision } from "../gate/approval/decisions.ts";
+import { withLiveAccess } from "../gate/read/liveAccess.ts";
+import { prose } from "../text/prose.ts";
+import { stackConfig } from "./stackFile.ts";
+import { runPulumi } from "./stage/loggedPulumi.ts";
+import type { Dialogue } from "./terminal.ts";
+import { uncheckedWriter } from "../access/uncheckedWriter.ts";
+import { proveTarget } from "../access/provenTarget.ts";
 
 const TRIES = 3;
 

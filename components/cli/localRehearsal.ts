@@ -2,10 +2,10 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { own, stackCommandLine } from "../config/commands";
-import { PROJECT_ROOT } from "../config/projectRoot";
-import { screenLines } from "./stage/progress";
-import { INTERRUPTED, Interrupted } from "./terminal";
+import { own, stackCommandLine } from "../config/commands.ts";
+import { PROJECT_ROOT } from "../config/projectRoot.ts";
+import { screenLines } from "./stage/progress.ts";
+import { INTERRUPTED, Interrupted } from "./terminal.ts";
 
 const ANSWER_MS = 15_000;
 const CHECK_MS = 120_000;

@@ -1,15 +1,15 @@
-import { programVersion } from "../config/programVersion";
-import { initCommand } from "./init/initCommand";
-import { reportCommand } from "./report/reportCommand";
-import { rollbackCommand } from "./rollback/rollbackCommand";
-import { repairCommand } from "./servers/repairCommand";
-import { restartCommand } from "./servers/restartCommand";
-import { unsealCommand } from "./servers/unsealCommand";
-import { snapshotCommand } from "./snapshotCommand";
-import { stageCommand } from "./stage/stageCommand";
-import { statusCommand } from "./statusCommand";
-import { INTERRUPTED, Interrupted, print, printError, type Command } from "./terminal";
-import { protectProject } from "./protectProject";
+import { programVersion } from "../config/programVersion.ts";
+import { initCommand } from "./init/initCommand.ts";
+import { reportCommand } from "./report/reportCommand.ts";
+import { rollbackCommand } from "./rollback/rollbackCommand.ts";
+import { repairCommand } from "./servers/repairCommand.ts";
+import { restartCommand } from "./servers/restartCommand.ts";
+import { unsealCommand } from "./servers/unsealCommand.ts";
+import { snapshotCommand } from "./snapshotCommand.ts";
+import { stageCommand } from "./stage/stageCommand.ts";
+import { statusCommand } from "./statusCommand.ts";
+import { INTERRUPTED, Interrupted, print, printError, type Command } from "./terminal.ts";
+import { protectProject } from "./protectProject.ts";
 
 export const COMMANDS: Readonly<Record<string, Command>> = {
   init: initCommand,

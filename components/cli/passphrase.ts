@@ -1,16 +1,16 @@
 // Obtains the passphrase of an existing stack, once for all Pulumi commands of a run.
 import { createDecipheriv, pbkdf2Sync } from "node:crypto";
 import { resolve } from "node:path";
-import { readTextFile } from "../local/textFile";
-import { docsPath } from "../config/commands";
+import { readTextFile } from "../local/textFile.ts";
+import { docsPath } from "../config/commands.ts";
 import {
   isPassphraseExported,
   PASSPHRASE_FILE_VARIABLE,
   PASSPHRASE_VARIABLE,
   passphrasePath,
   usesSavedPassphrase,
-} from "../config/savedPassphrase";
-import { readStackFile } from "./stackFile";
+} from "../config/savedPassphrase.ts";
+import { readStackFile } from "./stackFile.ts";
 
 /** The environment variables that give Pulumi a passphrase. Empty if Pulumi needs none from this program. */
 export type PassphraseEnv = Readonly<Record<string, string>>;

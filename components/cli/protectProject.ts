@@ -1,9 +1,9 @@
 import { readdirSync } from "node:fs";
-import type { MigrationConfig } from "../config/configSchema";
-import { parseConfig } from "../config/readConfig";
-import { readableConfig } from "../config/readableConfig";
-import { ignoreSensitiveFiles } from "../run/sensitiveFiles";
-import { stackValues } from "./stackFile";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { parseConfig } from "../config/readConfig.ts";
+import { readableConfig } from "../config/readableConfig.ts";
+import { ignoreSensitiveFiles } from "../run/sensitiveFiles.ts";
+import { stackValues } from "./stackFile.ts";
 
 /**
  * Makes Git ignore the sensitive files of all stacks in the current folder, if it is a project of this program.

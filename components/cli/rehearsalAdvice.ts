@@ -1,9 +1,9 @@
-import { own } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
-import type { Advice } from "../gate/status/advice";
-import type { Status } from "../gate/status/status";
-import { readEvidenceFile } from "../run/evidence/evidenceFile";
-import { programDigest } from "../run/evidence/programDigest";
+import { own } from "../config/commands.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import type { Advice } from "../gate/status/advice.ts";
+import type { Status } from "../gate/status/status.ts";
+import { readEvidenceFile } from "../run/evidence/evidenceFile.ts";
+import { programDigest } from "../run/evidence/programDigest.ts";
 
 const HOUR_MS = 3_600_000;
 

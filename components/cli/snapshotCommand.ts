@@ -1,19 +1,19 @@
-import { ignoreOutput } from "../local/gitIgnore";
-import { KubeError } from "../cluster/kubeClient";
-import { clean } from "../text/text";
-import { localPath } from "../config/carryConfig";
-import { docsPath } from "../config/commands";
-import { CURRENT_RELEASE } from "../openbao/upgrade/releases";
-import type { Facts, StepContext } from "../run/step";
-import { removeUnusedInventories } from "../steps/inventorySteps";
-import { EXIT } from "../steps/runStep";
-import { readUpgradeRecord } from "../steps/upgradeRecord";
-import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill";
-import { runOnCluster, SNAPSHOT_STEP } from "./commandContext";
-import { UNSEAL_KEYS } from "./servers/unsealServers";
-import { stackConfig, stackName } from "./stackFile";
-import { parseArguments, printError, type Command } from "./terminal";
-import type { ComparisonFields } from "../run/stepInput";
+import { ignoreOutput } from "../local/gitIgnore.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { clean } from "../text/text.ts";
+import { localPath } from "../config/carryConfig.ts";
+import { docsPath } from "../config/commands.ts";
+import { CURRENT_RELEASE } from "../openbao/upgrade/releases.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import { removeUnusedInventories } from "../steps/inventorySteps.ts";
+import { EXIT } from "../steps/runStep.ts";
+import { readUpgradeRecord } from "../steps/upgradeRecord.ts";
+import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill.ts";
+import { runOnCluster, SNAPSHOT_STEP } from "./commandContext.ts";
+import { UNSEAL_KEYS } from "./servers/unsealServers.ts";
+import { stackConfig, stackName } from "./stackFile.ts";
+import { parseArguments, printError, type Command } from "./terminal.ts";
+import type { ComparisonFields } from "../run/stepInput.ts";
 
 const USAGE = `npm run snapshot -- STACK FILE [--image IMAGE]
   (with the installed package: npx openbao-raft-migration snapshot STACK FILE)

@@ -2,14 +2,14 @@
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { parse, YAMLParseError } from "yaml";
-import { at, isMap } from "../cluster/fields";
-import { clean } from "../text/text";
-import { readSmallFile } from "../local/textFile";
-import { MAX_CONFIG_BYTES } from "../config/configValue";
-import { configKey, configSchema, type MigrationConfig } from "../config/configSchema";
-import { configValues, parseConfig, plainConfig } from "../config/readConfig";
-import { PLACE_KEYS, readableConfig, topKey } from "../config/readableConfig";
-import { own, pulumi, stackCommandLine } from "../config/commands";
+import { at, isMap } from "../cluster/fields.ts";
+import { clean } from "../text/text.ts";
+import { readSmallFile } from "../local/textFile.ts";
+import { MAX_CONFIG_BYTES } from "../config/configValue.ts";
+import { configKey, configSchema, type MigrationConfig } from "../config/configSchema.ts";
+import { configValues, parseConfig, plainConfig } from "../config/readConfig.ts";
+import { PLACE_KEYS, readableConfig, topKey } from "../config/readableConfig.ts";
+import { own, pulumi, stackCommandLine } from "../config/commands.ts";
 
 /**
  * Returns the stack name from a command's positional arguments. The name is validated, because it becomes

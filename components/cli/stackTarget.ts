@@ -1,10 +1,10 @@
 // Proves for a command that the kubeconfig leads to the stack's namespace.
-import { proveTarget, UnprovenTarget, type Expectation, type ProvenTarget } from "../access/provenTarget";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import { kubectl } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
-import { ifForbidden } from "../release/ifForbidden";
-import { lastNamespaceUid } from "./askPulumi";
+import { proveTarget, UnprovenTarget, type Expectation, type ProvenTarget } from "../access/provenTarget.ts";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import { kubectl } from "../config/commands.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { ifForbidden } from "../release/ifForbidden.ts";
+import { lastNamespaceUid } from "./askPulumi.ts";
 
 const ROLE = "openbao-read-namespace";
 

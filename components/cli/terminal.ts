@@ -2,7 +2,7 @@ import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseArgs, styleText, type ParseArgsConfig } from "node:util";
-import type { Paint } from "../text/prose";
+import type { Paint } from "../text/prose.ts";
 
 export interface Command {
   /** The text of `--help`, which is also the command's section in docs/commands.md. */

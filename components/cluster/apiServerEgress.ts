@@ -1,12 +1,12 @@
 // What a network policy must allow so that a server reaches the Kubernetes API server and DNS.
-import { kubectl } from "../config/commands";
-import { snippetOf, type RemedyPart } from "../config/remedy";
-import { at, listAt, numberAt, textsAt } from "./fields";
-import type { KubeReader } from "./kubeClient";
-import type { KubeObject } from "./kubeObject";
-import type { Policy } from "./networkPolicies";
-import { POLICY_NAME } from "./raftPolicyObjects";
-import { clean } from "../text/text";
+import { kubectl } from "../config/commands.ts";
+import { snippetOf, type RemedyPart } from "../config/remedy.ts";
+import { at, listAt, numberAt, textsAt } from "./fields.ts";
+import type { KubeReader } from "./kubeClient.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import type { Policy } from "./networkPolicies.ts";
+import { POLICY_NAME } from "./raftPolicyObjects.ts";
+import { clean } from "../text/text.ts";
 
 export type Destination = "the API server" | "DNS";
 

@@ -1,5 +1,5 @@
-import { nameOf, at } from "./fields";
-import { selectorMatchesLabels } from "./selector";
+import { nameOf, at } from "./fields.ts";
+import { selectorMatchesLabels } from "./selector.ts";
 
 /** The fields of a PodDisruptionBudget that the checks read. */
 export interface BudgetView {

@@ -1,6 +1,6 @@
-import { OUR_MANAGERS } from "./fieldOwners";
-import { at, booleanAt, listAt, textAt } from "./fields";
-import { kubectl, type Command } from "../config/commands";
+import { OUR_MANAGERS } from "./fieldOwners.ts";
+import { at, booleanAt, listAt, textAt } from "./fields.ts";
+import { kubectl, type Command } from "../config/commands.ts";
 
 /**
  * Returns whether the containers of a pod can write to a PersistentVolumeClaim or only read it. Returns

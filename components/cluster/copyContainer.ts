@@ -1,7 +1,7 @@
 // Recognises the init container that copies the file storage to Raft, which the server's pod template has during
 // the cutover (docs/adr/0020-the-cutover-is-a-pod-restart.md).
 import type { V1ContainerStatus, V1Pod, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
-import { listAt, textAt } from "./fields";
+import { listAt, textAt } from "./fields.ts";
 
 /** The name of the init container. Whatever else is added to the pod for it has this name as a prefix. */
 export const COPY_CONTAINER = "copy-to-raft";

@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import type { Credential, KubeConfig, User, WrittenCluster } from "./kubernetesLibrary";
-import { clean } from "../text/text";
+import type { Credential, KubeConfig, User, WrittenCluster } from "./kubernetesLibrary.ts";
+import { clean } from "../text/text.ts";
 import { readFileSync } from "node:fs";
 
 /**

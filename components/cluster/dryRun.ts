@@ -1,8 +1,8 @@
-import { listAt, textAt } from "./fields";
-import { KubeError, type KubeReader } from "./kubeClient";
-import type { KubeObject } from "./kubeObject";
-import { collectionPath } from "./paths";
-import { clean } from "../text/text";
+import { listAt, textAt } from "./fields.ts";
+import { KubeError, type KubeReader } from "./kubeClient.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import { collectionPath } from "./paths.ts";
+import { clean } from "../text/text.ts";
 
 /**
  * A write that a later stage will make: it creates `object`, or, if `patch` is set, merge-patches the object

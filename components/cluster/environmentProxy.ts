@@ -1,5 +1,5 @@
 import { BlockList, isIP } from "node:net";
-import type { KubeConfig } from "./kubernetesLibrary";
+import type { KubeConfig } from "./kubernetesLibrary.ts";
 
 const LOOPBACK = ["localhost", "127.0.0.0/8", "::1"];
 

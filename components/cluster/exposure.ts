@@ -1,4 +1,4 @@
-import { labelsAt, textAt, textsAt } from "./fields";
+import { labelsAt, textAt, textsAt } from "./fields.ts";
 
 /** The annotation with which the operators of tunnels publish a Service, such as tailscale.com/expose. */
 const EXPOSE = /\/expose$/;

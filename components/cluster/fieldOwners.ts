@@ -1,4 +1,4 @@
-import { at, listAt, isMap } from "./fields";
+import { at, listAt, isMap } from "./fields.ts";
 
 /**
  * The Kubernetes field manager names that this program uses: one for its direct API calls, and one for each

@@ -1,4 +1,4 @@
-import { at, textAt, textsAt } from "./fields";
+import { at, textAt, textsAt } from "./fields.ts";
 
 /**
  * Returns the Kubernetes impersonation headers for the `as`, `as-uid`, `as-groups` and `as-user-extra` fields

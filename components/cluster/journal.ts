@@ -1,11 +1,11 @@
-import { programVersion } from "../config/programVersion";
-import { retryTransient, KubeError, type KubeClient, type KubeReader } from "./kubeClient";
-import type { KubeObject } from "./kubeObject";
-import type { Facts, StepId } from "./stepFacts";
-import { OUR_LABELS } from "./fieldOwners";
-import { configMapsPath } from "./paths";
-import { releaseOfOlder } from "./olderEntries";
-import { FOLLOWER_STEPS, isRollbackStep } from "./stepIds";
+import { programVersion } from "../config/programVersion.ts";
+import { retryTransient, KubeError, type KubeClient, type KubeReader } from "./kubeClient.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import type { Facts, StepId } from "./stepFacts.ts";
+import { OUR_LABELS } from "./fieldOwners.ts";
+import { configMapsPath } from "./paths.ts";
+import { releaseOfOlder } from "./olderEntries.ts";
+import { FOLLOWER_STEPS, isRollbackStep } from "./stepIds.ts";
 
 /**
  * The name of the journal: a ConfigMap that records who ran which step and when. It is in the cluster so that

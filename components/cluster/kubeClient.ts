@@ -1,11 +1,11 @@
-import { KubeConfig } from "./kubernetesLibrary";
-import { OUR_MANAGERS } from "./fieldOwners";
+import { KubeConfig } from "./kubernetesLibrary.ts";
+import { OUR_MANAGERS } from "./fieldOwners.ts";
 import { setTimeout as delay } from "node:timers/promises";
-import { mutating } from "./failpoint";
-import { shareCredentialPlugin } from "./credentialPlugin";
-import { useEnvironmentProxy, isLoopback } from "./environmentProxy";
-import { readKubeConfigFiles } from "./kubeConfigFiles";
-import { guardEnvironment } from "../local/nodeEnvironment";
+import { mutating } from "./failpoint.ts";
+import { shareCredentialPlugin } from "./credentialPlugin.ts";
+import { useEnvironmentProxy, isLoopback } from "./environmentProxy.ts";
+import { readKubeConfigFiles } from "./kubeConfigFiles.ts";
+import { guardEnvironment } from "../local/nodeEnvironment.ts";
 import {
   changesNothing,
   isTransient,
@@ -13,12 +13,12 @@ import {
   KubeTransport,
   type ApiCall,
   type Query,
-} from "./kubeTransport";
-import type { KubeObject } from "./kubeObject";
+} from "./kubeTransport.ts";
+import type { KubeObject } from "./kubeObject.ts";
 import type { V1PodStatus } from "@kubernetes/client-node";
-import { connectedTime, linkWatch, repeatAfterLoss } from "./link/linkWatch";
-import { isRepeatable, repeatableWrite } from "./link/repeatableWrite";
-import { asksToWait, followRetryAfter } from "./link/retryAfter";
+import { connectedTime, linkWatch, repeatAfterLoss } from "./link/linkWatch.ts";
+import { isRepeatable, repeatableWrite } from "./link/repeatableWrite.ts";
+import { asksToWait, followRetryAfter } from "./link/retryAfter.ts";
 
 /** The maximum number of characters of an object's status that a timeout message quotes. */
 const MAX_STATUS_LENGTH = 400;

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
 import { parse, YAMLParseError } from "yaml";
-import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary";
-import { readTextFile } from "../local/textFile";
+import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary.ts";
+import { readTextFile } from "../local/textFile.ts";
 
 type Fields = Record<string, unknown>;
 

@@ -1,4 +1,4 @@
-import type { ManagedFields } from "./fieldOwners";
+import type { ManagedFields } from "./fieldOwners.ts";
 
 export interface KubeObject {
   apiVersion?: string;

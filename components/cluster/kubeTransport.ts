@@ -1,9 +1,9 @@
-import type { KubeConfig } from "./kubernetesLibrary";
+import type { KubeConfig } from "./kubernetesLibrary.ts";
 import * as http from "node:http";
 import * as https from "node:https";
-import { forgetCredential, PluginError } from "./credentialPlugin";
+import { forgetCredential, PluginError } from "./credentialPlugin.ts";
 import { StringDecoder } from "node:string_decoder";
-import { ApiAgent, isReset, MAX_ATTEMPTS } from "./link/apiAgent";
+import { ApiAgent, isReset, MAX_ATTEMPTS } from "./link/apiAgent.ts";
 
 const MAX_REPLY_BYTES = 64 * 1024 * 1024;
 /**

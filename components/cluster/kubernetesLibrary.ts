@@ -1,9 +1,9 @@
 import type { Agent, RequestOptions } from "node:https";
 import { isIP } from "node:net";
-import { impersonationHeaders } from "./impersonation";
-import * as library from "./kubernetesExports";
-import { addressCheck, type ApiRequestOptions } from "./link/apiAgent";
-import { readTrustedCertificates } from "./systemTrust";
+import { impersonationHeaders } from "./impersonation.ts";
+import * as library from "./kubernetesExports.ts";
+import { addressCheck, type ApiRequestOptions } from "./link/apiAgent.ts";
+import { readTrustedCertificates } from "./systemTrust.ts";
 
 /** The `cluster` section of a kubeconfig, exactly as it is in the file. */
 export interface WrittenCluster extends Record<string, unknown> {
@@ -125,4 +125,4 @@ function verifyProxy({ agent }: RequestOptions, proxy: URL, ca: readonly unknown
   });
 }
 
-export { Exec, PortForward } from "./kubernetesExports";
+export { Exec, PortForward } from "./kubernetesExports.ts";

@@ -3,11 +3,11 @@ import { createHash } from "node:crypto";
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { ownersOf } from "./fieldOwners";
-import { serverTime } from "./link/serverTime";
-import { KubeError, type KubeClient } from "./kubeClient";
-import type { KubeObject } from "./kubeObject";
-import { linkWatch } from "./link/linkWatch";
+import { ownersOf } from "./fieldOwners.ts";
+import { serverTime } from "./link/serverTime.ts";
+import { KubeError, type KubeClient } from "./kubeClient.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import { linkWatch } from "./link/linkWatch.ts";
 
 /**
  * The name of the Kubernetes Lease that prevents two runs from working at the same time, even if they use

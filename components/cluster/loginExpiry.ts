@@ -1,9 +1,9 @@
 // Finds out when the kubeconfig's credential expires.
 import { X509Certificate } from "node:crypto";
 import type { RequestOptions } from "node:https";
-import { pluginCredential } from "./credentialPlugin";
-import { numberAt } from "./fields";
-import type { KubeConfig } from "./kubernetesLibrary";
+import { pluginCredential } from "./credentialPlugin.ts";
+import { numberAt } from "./fields.ts";
+import type { KubeConfig } from "./kubernetesLibrary.ts";
 
 /** A login that expires within this time may end during an outage, which can begin some minutes after the question. */
 const SOON_MINUTES = 30;

@@ -1,9 +1,9 @@
 // Reads NetworkPolicies and Cilium's policies, and works out which of them apply to a pod.
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields";
-import { hasOurLabels } from "./fieldOwners";
-import { itemsOf, type KubeReader } from "./kubeClient";
-import type { KubeObject } from "./kubeObject";
-import { selectorMatchesLabels } from "./selector";
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields.ts";
+import { hasOurLabels } from "./fieldOwners.ts";
+import { itemsOf, type KubeReader } from "./kubeClient.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import { selectorMatchesLabels } from "./selector.ts";
 
 export type Direction = "ingress" | "egress";
 export const DIRECTIONS: readonly Direction[] = ["ingress", "egress"];

@@ -1,7 +1,7 @@
 // Recognises a cluster that adds a node when a pod finds none.
-import type { KubeReader } from "./kubeClient";
-import { fittingNodes } from "./nodeFit";
-import type { NodeView, StatefulSetView } from "./readWorkload";
+import type { KubeReader } from "./kubeClient.ts";
+import { fittingNodes } from "./nodeFit.ts";
+import type { NodeView, StatefulSetView } from "./readWorkload.ts";
 
 /** The Cluster Autoscaler keeps this ConfigMap, also where GKE or AKS runs it outside the cluster. */
 const STATUS = "/api/v1/namespaces/kube-system/configmaps/cluster-autoscaler-status";

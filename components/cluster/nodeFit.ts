@@ -1,5 +1,5 @@
-import type { NodeTerm, NodeView, StatefulSetView, TaintView, TolerationView } from "./readWorkload";
-import { matches } from "./fields";
+import type { NodeTerm, NodeView, StatefulSetView, TaintView, TolerationView } from "./readWorkload.ts";
+import { matches } from "./fields.ts";
 
 /**
  * Returns the nodes on which a pod of the StatefulSet could be scheduled: they are ready and not cordoned,

@@ -1,6 +1,6 @@
 // Releases up to 1.1.0 had no field for some facts. This is the only file that derives them, mostly from a message.
-import type { EveryStep, ReportedDrift } from "./stepFacts";
-import { listAt, textAt } from "./fields";
+import type { EveryStep, ReportedDrift } from "./stepFacts.ts";
+import { listAt, textAt } from "./fields.ts";
 
 interface StoredEntry {
   readonly beat: string;

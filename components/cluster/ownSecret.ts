@@ -1,7 +1,7 @@
 // Builds every Secret that the program creates. They have keys, Helm values or the names of the store's secrets, so none
 // may end up in a backup, next to the data.
-import { OUR_LABELS } from "./fieldOwners";
-import type { KubeObject } from "./kubeObject";
+import { OUR_LABELS } from "./fieldOwners.ts";
+import type { KubeObject } from "./kubeObject.ts";
 
 /** Velero leaves out an object whose label of this name is "true", whatever a Backup selects. */
 export const EXCLUDE_LABEL = "velero.io/exclude-from-backup";

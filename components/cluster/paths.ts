@@ -1,4 +1,4 @@
-import type { KubeObject } from "./kubeObject";
+import type { KubeObject } from "./kubeObject.ts";
 
 export function podsPath(namespace: string): string {
   return `/api/v1/namespaces/${namespace}/pods`;

@@ -1,4 +1,4 @@
-import type { Stage } from "../config/configSchema";
+import type { Stage } from "../config/configSchema.ts";
 
 /**
  * A Kubernetes RBAC permission that a stage needs. It applies to OpenBao's namespace unless `namespace` is

@@ -1,8 +1,8 @@
 // Runs a command in a container, as `kubectl exec` does. SECURITY.md lists the files that may use this.
 import { once, type EventEmitter } from "node:events";
 import { Writable } from "node:stream";
-import { KubeError } from "./kubeClient";
-import { Exec, type KubeConfig } from "./kubernetesLibrary";
+import { KubeError } from "./kubeClient.ts";
+import { Exec, type KubeConfig } from "./kubernetesLibrary.ts";
 
 const MAX_OUTPUT_BYTES = 1 << 20;
 

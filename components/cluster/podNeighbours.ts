@@ -2,12 +2,12 @@
 // pod cannot ask the scheduler about them, because with the server's labels it would get the requests of clients.
 // test/e2e/contract/podNeighbours.test.ts compares this file's answers with those of the real scheduler.
 import type { V1Pod, V1PodAffinityTerm, V1TopologySpreadConstraint } from "@kubernetes/client-node";
-import { clean } from "../text/text";
-import { OUR_LABELS } from "./fieldOwners";
-import { matches, nameOf } from "./fields";
-import { isChosenBy, repellingTaint } from "./nodeFit";
-import { statefulSetView, type NodeView } from "./readWorkload";
-import { selectorMatchesLabels } from "./selector";
+import { clean } from "../text/text.ts";
+import { OUR_LABELS } from "./fieldOwners.ts";
+import { matches, nameOf } from "./fields.ts";
+import { isChosenBy, repellingTaint } from "./nodeFit.ts";
+import { statefulSetView, type NodeView } from "./readWorkload.ts";
+import { selectorMatchesLabels } from "./selector.ts";
 
 export interface Surroundings {
   readonly nodes: readonly NodeView[];

@@ -1,8 +1,8 @@
 // Says whose pod a pod is. Labels do not, because a copy of a pod for debugging has the same ones.
 import type { V1OwnerReference } from "@kubernetes/client-node";
-import { listAt, nameOf } from "./fields";
-import type { KubeObject } from "./kubeObject";
-import { ordinalOf } from "./readWorkload";
+import { listAt, nameOf } from "./fields.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import { ordinalOf } from "./readWorkload.ts";
 
 export function controllerOf(pod: KubeObject): V1OwnerReference | undefined {
   const owners = listAt(pod, "metadata", "ownerReferences") as readonly V1OwnerReference[];

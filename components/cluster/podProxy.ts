@@ -1,10 +1,10 @@
 import type { V1Container, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { at, listAt, textAt } from "./fields";
-import type { KubeReader } from "./kubeClient";
-import { revisionOf } from "./copyContainer";
-import type { KubeObject } from "./kubeObject";
-import { podsPath } from "./paths";
-import { serverContainer } from "./serverContainer";
+import { at, listAt, textAt } from "./fields.ts";
+import type { KubeReader } from "./kubeClient.ts";
+import { revisionOf } from "./copyContainer.ts";
+import type { KubeObject } from "./kubeObject.ts";
+import { podsPath } from "./paths.ts";
+import { serverContainer } from "./serverContainer.ts";
 
 /**
  * The variables HTTP_PROXY, HTTPS_PROXY and NO_PROXY, in upper or lower case. A proxy's address is replaced

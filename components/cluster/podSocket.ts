@@ -1,11 +1,11 @@
-import { PortForward, type KubeConfig } from "./kubernetesLibrary";
+import { PortForward, type KubeConfig } from "./kubernetesLibrary.ts";
 import { setMaxListeners } from "node:events";
 import * as http from "node:http";
 import { Duplex, PassThrough, Writable } from "node:stream";
 import * as tls from "node:tls";
-import { identityError } from "./certificateNames";
-import { docsPath } from "../config/commands";
-import { ApiAgent, isReset, MAX_ATTEMPTS } from "./link/apiAgent";
+import { identityError } from "./certificateNames.ts";
+import { docsPath } from "../config/commands.ts";
+import { ApiAgent, isReset, MAX_ATTEMPTS } from "./link/apiAgent.ts";
 
 /** The most requests that are sent to one pod at a time. Each needs a port-forward of its own. */
 export const MAX_PORT_FORWARDS = 64;

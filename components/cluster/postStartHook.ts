@@ -1,7 +1,7 @@
 // Estimates from the command of a postStart hook how long it sleeps, and whether it ends on a follower.
 import type { V1Pod } from "@kubernetes/client-node";
-import { at, textsAt } from "./fields";
-import { lastingContainers, statusOfContainer } from "./serverContainer";
+import { at, textsAt } from "./fields.ts";
+import { lastingContainers, statusOfContainer } from "./serverContainer.ts";
 
 /** Returns the names of the containers whose postStart hook has not begun or has not ended. */
 export function unfinishedHooks(pod: V1Pod): string[] {

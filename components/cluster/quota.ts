@@ -1,4 +1,4 @@
-import { bytesOf, at, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields";
+import { bytesOf, at, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields.ts";
 
 interface ScopeView {
   readonly name: string;

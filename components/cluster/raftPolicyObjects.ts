@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { OUR_LABELS } from "./fieldOwners";
-import { at, listAt } from "./fields";
+import { OUR_LABELS } from "./fieldOwners.ts";
+import { at, listAt } from "./fields.ts";
 
 export const RAFT_PORTS = [8200, 8201] as const;
 /**

@@ -1,5 +1,5 @@
 import type { V1Pod, V1PodSpec } from "@kubernetes/client-node";
-import { describeOwner, isOurs, ownersOf } from "./fieldOwners";
+import { describeOwner, isOurs, ownersOf } from "./fieldOwners.ts";
 import {
   copyStateOf,
   revisionOf,
@@ -7,14 +7,14 @@ import {
   type CopyState,
   hasCopyContainer,
   COPY_CONTAINER,
-} from "./copyContainer";
-import { at, booleanAt, bytesOf, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
-import { hookDelay, type HookDelay } from "./postStartHook";
-import { readinessRejectsSealed } from "./readinessProbe";
-import { restartControllers, restartsWithConfig } from "./restartMarkers";
-import { selectorMatchesLabels } from "./selector";
-import { isFromVaultChart, serverContainer, serverToken } from "./serverContainer";
-import { updateStrategyOf } from "./updateStrategy";
+} from "./copyContainer.ts";
+import { at, booleanAt, bytesOf, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields.ts";
+import { hookDelay, type HookDelay } from "./postStartHook.ts";
+import { readinessRejectsSealed } from "./readinessProbe.ts";
+import { restartControllers, restartsWithConfig } from "./restartMarkers.ts";
+import { selectorMatchesLabels } from "./selector.ts";
+import { isFromVaultChart, serverContainer, serverToken } from "./serverContainer.ts";
+import { updateStrategyOf } from "./updateStrategy.ts";
 
 export interface TolerationView {
   readonly key?: string;

@@ -1,7 +1,7 @@
 // Decides whether the server's readiness probe can keep clients away from a sealed server.
 import type { V1PodSpec } from "@kubernetes/client-node";
-import { at, listAt, textAt, textsAt } from "./fields";
-import { serverContainer } from "./serverContainer";
+import { at, listAt, textAt, textsAt } from "./fields.ts";
+import { serverContainer } from "./serverContainer.ts";
 
 const HEALTH_PATH = /^\/?v1\/sys\/health(?:\?(.*))?$/;
 /** A parameter of sys/health that makes a sealed or uninitialised server answer with a code below 400. */

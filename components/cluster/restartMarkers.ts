@@ -1,7 +1,7 @@
 // Reloader, Wave and `kubectl rollout restart` make a workload restart by writing a checksum or a timestamp into its pod
 // template. Such a marker changes the template's revision, but not what the server does.
-import { at, labelsAt, listAt, textAt } from "./fields";
-import { mayReplacePods } from "./updateStrategy";
+import { at, labelsAt, listAt, textAt } from "./fields.ts";
+import { mayReplacePods } from "./updateStrategy.ts";
 
 /**
  * Matches the environment variables that OpenBao, its seals or the Go runtime read. They are never restart

@@ -1,4 +1,4 @@
-import { labelsAt, listAt, textAt, textsAt } from "./fields";
+import { labelsAt, listAt, textAt, textsAt } from "./fields.ts";
 
 /**
  * Returns true if a label selector (matchLabels and matchExpressions) matches `labels`. An empty selector

@@ -1,5 +1,5 @@
 import type { V1Container, V1ContainerStatus, V1Pod, V1PodSpec } from "@kubernetes/client-node";
-import { listAt, numberAt, textAt } from "./fields";
+import { listAt, numberAt, textAt } from "./fields.ts";
 
 /**
  * The uid and gid of the user "openbao" in OpenBao's images (see its Dockerfile). The image's entry point

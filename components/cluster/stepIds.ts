@@ -1,6 +1,6 @@
 // The groups of step ids by which the journal's entries are read. A test compares them with the plan (run/plan.ts).
-import { MAX_REPLICAS } from "../config/raftClusterConfig";
-import type { StepId } from "./stepFacts";
+import { MAX_REPLICAS } from "../config/raftClusterConfig.ts";
+import type { StepId } from "./stepFacts.ts";
 
 const FOLLOWERS = Array.from({ length: MAX_REPLICAS - 1 }, (_, at) => at + 1);
 

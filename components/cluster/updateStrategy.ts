@@ -1,4 +1,4 @@
-import { textAt } from "./fields";
+import { textAt } from "./fields.ts";
 
 /** The update strategies of a StatefulSet whose behaviour this program knows. */
 const KNOWN_STRATEGIES = ["OnDelete", "RollingUpdate", "Recreate"];

@@ -2,10 +2,10 @@
 // printed. That way each one gets the user's context, namespace, stack and kind of installation, and tests
 // can examine what a remedy would do.
 import { basename, dirname } from "node:path";
-import { configKey } from "./configSchema";
-import { PROJECT_ROOT } from "./projectRoot";
-import { PASSPHRASE_FILE_VARIABLE, passphrasePath, usesSavedPassphrase } from "./savedPassphrase";
-import type { RollbackMode } from "./rollbackMode";
+import { configKey } from "./configSchema.ts";
+import { PROJECT_ROOT } from "./projectRoot.ts";
+import { PASSPHRASE_FILE_VARIABLE, passphrasePath, usesSavedPassphrase } from "./savedPassphrase.ts";
+import type { RollbackMode } from "./rollbackMode.ts";
 
 const PACKAGE = "openbao-raft-migration";
 

@@ -1,5 +1,5 @@
-import type { MigrationConfig } from "./configSchema";
-import type { Remedy } from "./remedy";
+import type { MigrationConfig } from "./configSchema.ts";
+import type { Remedy } from "./remedy.ts";
 
 /**
  * A rule about a combination of config keys. It is checked whenever the keys that it reads are valid, even if

@@ -1,11 +1,11 @@
 import { posix } from "node:path";
 import { resolve } from "node:path";
-import { docsPath, removeConfig, setConfig } from "./commands";
-import { rule, type ConfigFinding } from "./configRule";
-import { reaches } from "./configSchema";
-import { MIGRATION_METHODS } from "./migrationMethod";
-import { GIT_VALUES } from "./deliveryConfig";
-import { askToSet, type Remedy } from "./remedy";
+import { docsPath, removeConfig, setConfig } from "./commands.ts";
+import { rule, type ConfigFinding } from "./configRule.ts";
+import { reaches } from "./configSchema.ts";
+import { MIGRATION_METHODS } from "./migrationMethod.ts";
+import { GIT_VALUES } from "./deliveryConfig.ts";
+import { askToSet, type Remedy } from "./remedy.ts";
 
 /**
  * The validation rules for the config key `carry`, which selects the migration method, and for the keys that

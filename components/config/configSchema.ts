@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { rollbackSchema } from "./rollbackMode";
+import { rollbackSchema } from "./rollbackMode.ts";
 import {
   localPath,
   backupSchema,
@@ -7,19 +7,19 @@ import {
   snapshotSchema,
   reseedSchema,
   inventorySchema,
-} from "./carryConfig";
-import { DELIVERIES } from "./deliveryConfig";
-import { jobResourcesSchema, trialSchema } from "./jobConfig";
-import { hardenSchema } from "./hardenConfig";
-import { dnsLabel, keySecretSchema, unsealConfigKeys, secretKey } from "./keyConfig";
+} from "./carryConfig.ts";
+import { DELIVERIES } from "./deliveryConfig.ts";
+import { jobResourcesSchema, trialSchema } from "./jobConfig.ts";
+import { hardenSchema } from "./hardenConfig.ts";
+import { dnsLabel, keySecretSchema, unsealConfigKeys, secretKey } from "./keyConfig.ts";
 import {
   talosSchema,
   tlsSchema,
   externalSecretSchema,
   alertsSchema,
   helmReleaseSchema,
-} from "./platformConfig";
-import { raftClusterKeys } from "./raftClusterConfig";
+} from "./platformConfig.ts";
+import { raftClusterKeys } from "./raftClusterConfig.ts";
 
 /** The Pulumi project's name, and so the prefix of each config key. */
 export const PROJECT = "openbao-migration";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { localPath } from "./carryConfig";
+import { localPath } from "./carryConfig.ts";
 
 const stanza = z
   .string()

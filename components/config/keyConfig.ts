@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { localPath } from "./carryConfig";
+import { localPath } from "./carryConfig.ts";
 
 const KEY_OR_TOKEN =
   /^(?:[0-9a-f]{32,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?:hv)?[sbr]\.[-\w.]{20,})$/i;

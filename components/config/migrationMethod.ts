@@ -1,4 +1,4 @@
-import { METHOD_CONFIG_VALUES } from "./carryConfig";
+import { METHOD_CONFIG_VALUES } from "./carryConfig.ts";
 
 /**
  * The names of the migration methods. `carry: restore` covers two of them: "restore" takes a snapshot from the

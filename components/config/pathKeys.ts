@@ -1,6 +1,6 @@
 // Handles config keys that were set without --path. In that case `pulumi config set tls.serverName x` stores
 // one top-level key with a dot in its name, instead of a nested key.
-import { configSchema } from "./configSchema";
+import { configSchema } from "./configSchema.ts";
 
 type Container = Record<PropertyKey, unknown>;
 

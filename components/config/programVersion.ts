@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "./projectRoot";
+import { PROJECT_ROOT } from "./projectRoot.ts";
 
 let cachedVersion: string | undefined;
 

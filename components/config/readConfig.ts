@@ -1,4 +1,4 @@
-import { allConfig } from "@pulumi/pulumi/runtime/config"; // The whole package is 700 modules, in steps too.
+import { allConfig } from "@pulumi/pulumi/runtime/config.js"; // The whole package is 700 modules, in steps too.
 import {
   METHOD_RULES,
   DELIVERY_RULES,
@@ -7,18 +7,18 @@ import {
   KEY_FILE_RULES,
   TALOS_RULE,
   HARDEN_RULES,
-} from "./configRules";
-import { sanitizeLengths, describeRedacted, formatValue } from "./configValue";
-import { type MigrationConfig, configKey, configSchema } from "./configSchema";
-import type { ConfigFinding } from "./configRule";
-import { MIGRATION_METHODS } from "./migrationMethod";
-import { typedValue } from "./typedValue";
+} from "./configRules.ts";
+import { sanitizeLengths, describeRedacted, formatValue } from "./configValue.ts";
+import { type MigrationConfig, configKey, configSchema } from "./configSchema.ts";
+import type { ConfigFinding } from "./configRule.ts";
+import { MIGRATION_METHODS } from "./migrationMethod.ts";
+import { typedValue } from "./typedValue.ts";
 import type { z } from "zod";
-import { knownKeys, formatConfigPath } from "./configPath";
-import { docsPath, removeConfig, setConfig } from "./commands";
-import { askToSet, type Remedy } from "./remedy";
-import { isPathKey, withPathKeys } from "./pathKeys";
-import { secretKey } from "./keyConfig";
+import { knownKeys, formatConfigPath } from "./configPath.ts";
+import { docsPath, removeConfig, setConfig } from "./commands.ts";
+import { askToSet, type Remedy } from "./remedy.ts";
+import { isPathKey, withPathKeys } from "./pathKeys.ts";
+import { secretKey } from "./keyConfig.ts";
 
 export type ConfigResult =
   | { readonly ok: true; readonly config: MigrationConfig }

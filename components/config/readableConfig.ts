@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import { configSchema, PROJECT, type MigrationConfig } from "./configSchema";
-import { configValues, type ConfigResult } from "./readConfig";
+import { configSchema, PROJECT, type MigrationConfig } from "./configSchema.ts";
+import { configValues, type ConfigResult } from "./readConfig.ts";
 
 /**
  * A placeholder for an invalid entry of the config key `waivers` (checks whose failure the user accepts), so

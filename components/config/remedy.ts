@@ -1,6 +1,6 @@
 // A remedy is the program's advice to a user: sentences, commands and text to copy, in the order in which the
 // user follows them.
-import { commandLine, setConfig, type Command, type Place } from "./commands";
+import { commandLine, setConfig, type Command, type Place } from "./commands.ts";
 
 /** Text to copy into a file, such as Helm values. It is printed line by line, and never wrapped. */
 export interface Snippet {

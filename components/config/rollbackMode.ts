@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { MIGRATION_METHODS, type MethodName } from "./migrationMethod";
+import { MIGRATION_METHODS, type MethodName } from "./migrationMethod.ts";
 
 /** The rollback modes that keep every write. */
 export const WRITE_KEEPING_MODES = ["keep-writes", "one-node"] as const;

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { bareSchema } from "./configPath";
+import { bareSchema } from "./configPath.ts";
 
 /**
  * Converts a config value to the type that the schema expects for its key. This is needed in both directions:

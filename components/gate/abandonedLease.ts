@@ -1,11 +1,11 @@
 // Waits for the Lease of a run that has died on another machine, so that nobody has to repeat a command for it.
-import { timeOf } from "../cluster/fields";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import { leasePath } from "../cluster/lease";
-import { until } from "../run/until";
-import type { ClusterState } from "./read/clusterState";
-import { valueOr } from "./read/observed";
-import { isHeld, leaseView } from "./read/cluster/readLease";
+import { timeOf } from "../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import { leasePath } from "../cluster/lease.ts";
+import { until } from "../run/until.ts";
+import type { ClusterState } from "./read/clusterState.ts";
+import { valueOr } from "./read/observed.ts";
+import { isHeld, leaseView } from "./read/cluster/readLease.ts";
 
 /** No release of this program holds the Lease for longer without renewing it. */
 const MAX_WAIT_SECONDS = 60;

@@ -1,23 +1,23 @@
-import type { ConfigResult } from "../config/readConfig";
-import { type MigrationConfig, type Stage, reaches, STAGES } from "../config/configSchema";
-import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
-import type { KubeReader } from "../cluster/kubeClient";
-import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } from "./checks/check";
-import { checks as allChecks } from "./checks/checks";
-import { diagnose } from "./diagnosis/diagnosis";
-import { refusalText } from "./diagnosis/refusedSource";
-import { isOnlyFinding, isRefused } from "./diagnosis/stopsRun";
-import { isDown, observedStage, isDone, endsOutage } from "./derived/progress";
-import { otherFilesAhead } from "./approval/otherFilesAhead";
-import { differencesAhead } from "./approval/raftDifferences";
-import type { GateReport } from "./report";
-import type { ClusterState } from "./read/clusterState";
-import { describeSeal } from "./derived/seal";
-import { unreadRemedy } from "./unreadRemedy";
-import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers";
-import { clean } from "../text/text";
-import { isGuessed, UNREADABLE_WAIVER } from "../config/readableConfig";
-import { setConfig } from "../config/commands";
+import type { ConfigResult } from "../config/readConfig.ts";
+import { type MigrationConfig, type Stage, reaches, STAGES } from "../config/configSchema.ts";
+import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } from "./checks/check.ts";
+import { checks as allChecks } from "./checks/checks.ts";
+import { diagnose } from "./diagnosis/diagnosis.ts";
+import { refusalText } from "./diagnosis/refusedSource.ts";
+import { isOnlyFinding, isRefused } from "./diagnosis/stopsRun.ts";
+import { isDown, observedStage, isDone, endsOutage } from "./derived/progress.ts";
+import { otherFilesAhead } from "./approval/otherFilesAhead.ts";
+import { differencesAhead } from "./approval/raftDifferences.ts";
+import type { GateReport } from "./report.ts";
+import type { ClusterState } from "./read/clusterState.ts";
+import { describeSeal } from "./derived/seal.ts";
+import { unreadRemedy } from "./unreadRemedy.ts";
+import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers.ts";
+import { clean } from "../text/text.ts";
+import { isGuessed, UNREADABLE_WAIVER } from "../config/readableConfig.ts";
+import { setConfig } from "../config/commands.ts";
 
 /** The result of the gate (the checks before each run): the cluster state that it read, and its report. */
 export interface Gate {

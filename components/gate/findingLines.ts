@@ -1,11 +1,11 @@
-import { amount, clean } from "../text/text";
-import type { Place } from "../config/commands";
-import type { ConfigFinding } from "../config/configRule";
-import { remedyLines, type Remedy } from "../config/remedy";
-import { type Outcome, type Row, shortList, type Waiver } from "./checks/check";
-import type { Diagnosis } from "./diagnosis/diagnosis";
-import { SERVER_CHECKS } from "./diagnosis/stopsRun";
-import { prose } from "../text/prose";
+import { amount, clean } from "../text/text.ts";
+import type { Place } from "../config/commands.ts";
+import type { ConfigFinding } from "../config/configRule.ts";
+import { remedyLines, type Remedy } from "../config/remedy.ts";
+import { type Outcome, type Row, shortList, type Waiver } from "./checks/check.ts";
+import type { Diagnosis } from "./diagnosis/diagnosis.ts";
+import { SERVER_CHECKS } from "./diagnosis/stopsRun.ts";
+import { prose } from "../text/prose.ts";
 
 /** The results of the preflight gate's checks, as far as they are needed to print the findings. */
 export interface Findings {

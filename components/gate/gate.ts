@@ -1,26 +1,26 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { ConfigResult } from "../config/readConfig";
-import type { JournalEntry } from "../cluster/journal";
-import { type KubeReader, kubeReader } from "../cluster/kubeClient";
-import { grpcDebugWarning } from "../local/nodeEnvironment";
-import { outlastLease } from "./abandonedLease";
-import type { Row } from "./checks/check";
-import { endsOutage } from "./derived/progress";
-import { hasExpired } from "./waivers";
-import { withDefaultBackup } from "./derived/defaultBackup";
-import { evaluate, type Gate } from "./evaluate";
-import { valueOr } from "./read/observed";
-import { bindPlan, boundPlanFile, noteRefusal } from "./approval/boundPlan";
-import { screenOf } from "./approval/screen";
-import { finalStage } from "./approval/finalStage";
-import { readableConfig } from "../config/readableConfig";
-import { contextOf, located, withLiveAccess } from "./read/liveAccess";
-import { readRehearsal, readStackTarget } from "./read/backup/readRehearsal";
-import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } from "./report";
-import { readClusterState, type ClusterAccess } from "./read/clusterState";
-import { placeOf, statusOf } from "./status/status";
-import { targetLine } from "./status/statusText";
-import { readNamespaceUid } from "../access/provenTarget";
+import type { ConfigResult } from "../config/readConfig.ts";
+import type { JournalEntry } from "../cluster/journal.ts";
+import { type KubeReader, kubeReader } from "../cluster/kubeClient.ts";
+import { grpcDebugWarning } from "../local/nodeEnvironment.ts";
+import { outlastLease } from "./abandonedLease.ts";
+import type { Row } from "./checks/check.ts";
+import { endsOutage } from "./derived/progress.ts";
+import { hasExpired } from "./waivers.ts";
+import { withDefaultBackup } from "./derived/defaultBackup.ts";
+import { evaluate, type Gate } from "./evaluate.ts";
+import { valueOr } from "./read/observed.ts";
+import { bindPlan, boundPlanFile, noteRefusal } from "./approval/boundPlan.ts";
+import { screenOf } from "./approval/screen.ts";
+import { finalStage } from "./approval/finalStage.ts";
+import { readableConfig } from "../config/readableConfig.ts";
+import { contextOf, located, withLiveAccess } from "./read/liveAccess.ts";
+import { readRehearsal, readStackTarget } from "./read/backup/readRehearsal.ts";
+import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } from "./report.ts";
+import { readClusterState, type ClusterAccess } from "./read/clusterState.ts";
+import { placeOf, statusOf } from "./status/status.ts";
+import { targetLine } from "./status/statusText.ts";
+import { readNamespaceUid } from "../access/provenTarget.ts";
 
 /**
  * The result of the preflight gate when nothing blocks the run. The cluster was reachable, so the client and

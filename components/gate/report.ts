@@ -1,19 +1,19 @@
-import type { Stage } from "../config/configSchema";
-import type { Outcome, Row } from "./checks/check";
-import { amount, clean } from "../text/text";
-import { docsPath, own, rollback, type Command } from "../config/commands";
-import { remedyText } from "../config/remedy";
-import type { RollbackMode } from "../config/rollbackMode";
-import type { Diagnosis } from "./diagnosis/diagnosis";
-import { SOURCE_CHECK } from "./diagnosis/stopsRun";
-import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
-import type { Difference } from "../openbao/differences/differences";
-import { otherFileLines, type OtherFiles } from "../run/otherFiles";
-import { differenceLines } from "./approval/raftDifferences";
-import { valueOr, type Observed } from "./read/observed";
-import { diagnosisJson, type Status } from "./status/status";
-import { adviceLines, clientsSentence, diagnosisLines, targetLine, warningLines } from "./status/statusText";
-import { COLUMNS, prose } from "../text/prose";
+import type { Stage } from "../config/configSchema.ts";
+import type { Outcome, Row } from "./checks/check.ts";
+import { amount, clean } from "../text/text.ts";
+import { docsPath, own, rollback, type Command } from "../config/commands.ts";
+import { remedyText } from "../config/remedy.ts";
+import type { RollbackMode } from "../config/rollbackMode.ts";
+import type { Diagnosis } from "./diagnosis/diagnosis.ts";
+import { SOURCE_CHECK } from "./diagnosis/stopsRun.ts";
+import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines.ts";
+import type { Difference } from "../openbao/differences/differences.ts";
+import { otherFileLines, type OtherFiles } from "../run/otherFiles.ts";
+import { differenceLines } from "./approval/raftDifferences.ts";
+import { valueOr, type Observed } from "./read/observed.ts";
+import { diagnosisJson, type Status } from "./status/status.ts";
+import { adviceLines, clientsSentence, diagnosisLines, targetLine, warningLines } from "./status/statusText.ts";
+import { COLUMNS, prose } from "../text/prose.ts";
 
 /**
  * The complete report of the preflight gate: the findings, the diagnosis of the server and the status of the

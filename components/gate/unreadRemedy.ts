@@ -1,10 +1,10 @@
-import { docsPath, setConfig } from "../config/commands";
-import { MAX_READ_TIMEOUT_SECONDS, type MigrationConfig } from "../config/configSchema";
-import type { RemedyPart } from "../config/remedy";
-import { RATE_LIMIT_REMEDY } from "../openbao/quota/rateLimited";
-import type { Check } from "./checks/check";
-import type { ReadFailure } from "./read/observed";
-import { waive } from "./waivers";
+import { docsPath, setConfig } from "../config/commands.ts";
+import { MAX_READ_TIMEOUT_SECONDS, type MigrationConfig } from "../config/configSchema.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { RATE_LIMIT_REMEDY } from "../openbao/quota/rateLimited.ts";
+import type { Check } from "./checks/check.ts";
+import type { ReadFailure } from "./read/observed.ts";
+import { waive } from "./waivers.ts";
 
 /**
  * Returns the remedy for a failed read: raise the timeout, request the permission, or waive the affected

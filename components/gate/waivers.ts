@@ -1,10 +1,10 @@
-import type { ConfigFinding } from "../config/configRule";
-import { docsPath, removeConfig, setConfig } from "../config/commands";
-import { configKey, type MigrationConfig } from "../config/configSchema";
-import { UNREADABLE_WAIVER } from "../config/readableConfig";
-import { commandsOf, partsOf, type Remedy, type RemedyPart } from "../config/remedy";
-import { TRANSIT_CACHE_CHECK } from "../run/stepInput";
-import type { Check, Row, Waiver } from "./checks/check";
+import type { ConfigFinding } from "../config/configRule.ts";
+import { docsPath, removeConfig, setConfig } from "../config/commands.ts";
+import { configKey, type MigrationConfig } from "../config/configSchema.ts";
+import { UNREADABLE_WAIVER } from "../config/readableConfig.ts";
+import { commandsOf, partsOf, type Remedy, type RemedyPart } from "../config/remedy.ts";
+import { TRANSIT_CACHE_CHECK } from "../run/stepInput.ts";
+import type { Check, Row, Waiver } from "./checks/check.ts";
 
 /**
  * Returns the waiver that applies to a check on the day of `now` (RFC 3339). The check must be waivable, and

@@ -8,9 +8,9 @@ import type {
   V1Volume,
 } from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
-import { ADDED_NODE, ADDED_POLICY, CHART_REVISION, COPY_CONTAINER } from "../cluster/copyContainer";
-import { quoteForShell } from "../config/commands";
-import { buildJob, type JobSettings, type NodeJob } from "./nodeJob";
+import { ADDED_NODE, ADDED_POLICY, CHART_REVISION, COPY_CONTAINER } from "../cluster/copyContainer.ts";
+import { quoteForShell } from "../config/commands.ts";
+import { buildJob, type JobSettings, type NodeJob } from "./nodeJob.ts";
 
 /**
  * The Secret with the container's scripts, which are not confidential. The published Roles cannot delete a

@@ -1,9 +1,9 @@
 // Messages about a damaged file storage. liveStorage.sh finds the damage before the stop, and carriedFiles.sh
 // repairs what a power failure has damaged after the copy.
-import { docsPath, kubectl } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import type { Facts, StepContext } from "../run/step";
-import { amount } from "../text/text";
+import { docsPath, kubectl } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import { amount } from "../text/text.ts";
 
 /** ENTRY_PATTERN of storageFiles.sh, for a whole line. */
 const ENTRY_LINE =

@@ -1,12 +1,12 @@
 // Removes a Job whose script has reported its result to this process. An ordinary deletion takes one or two seconds,
 // because the kubelet and the Job controller each look at the pod only once a second. Nothing depends on that wait if
 // the pod's only container has done its work.
-import { nameOf } from "../cluster/fields";
-import { removeIfExists, type KubeClient } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
-import type { StepContext } from "../run/step";
-import { podSelector } from "./start/podStart";
+import { nameOf } from "../cluster/fields.ts";
+import { removeIfExists, type KubeClient } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { podsPath } from "../cluster/paths.ts";
+import type { StepContext } from "../run/step.ts";
+import { podSelector } from "./start/podStart.ts";
 
 const GONE_SECONDS = 120;
 

@@ -1,7 +1,7 @@
 import type { V1Volume } from "@kubernetes/client-node";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../config/projectRoot";
+import { PROJECT_ROOT } from "../config/projectRoot.ts";
 
 const SCRIPTS = join(PROJECT_ROOT, "components/jobs");
 /**

@@ -1,13 +1,13 @@
 // Copies the log of a failed Job into the run's output, because the Job's pod does not stay (leftJobs.ts).
-import { nameOf } from "../cluster/fields";
-import { KubeError } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
-import { clean } from "../text/text";
-import type { StepContext } from "../run/step";
-import { NOTE } from "../run/stepEvents";
-import { SCRIPT_CONTAINER } from "./jobResult";
-import { podSelector } from "./start/podStart";
+import { nameOf } from "../cluster/fields.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { clean } from "../text/text.ts";
+import type { StepContext } from "../run/step.ts";
+import { NOTE } from "../run/stepEvents.ts";
+import { SCRIPT_CONTAINER } from "./jobResult.ts";
+import { podSelector } from "./start/podStart.ts";
 
 const QUERY = { container: SCRIPT_CONTAINER, tailLines: "500" };
 const LIMITS = { timeoutSeconds: 5 };

@@ -1,12 +1,12 @@
 import type { V1ContainerState, V1ContainerStateTerminated, V1Job, V1Pod } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
-import { isTransient, type WaitLimits, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { setConfig, bao as baoCommand } from "../config/commands";
-import { partsOf, type Remedy } from "../config/remedy";
-import { Refused, type StepContext } from "../run/step";
-import { podsPath } from "../cluster/paths";
-import { podSelector } from "./start/podStart";
+import { isTransient, type WaitLimits, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { setConfig, bao as baoCommand } from "../config/commands.ts";
+import { partsOf, type Remedy } from "../config/remedy.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { podSelector } from "./start/podStart.ts";
 
 /** Delay before an interrupted pod log is read again. */
 const LOG_RETRY_MS = 1_000;

@@ -1,19 +1,19 @@
 // Removes the program's Jobs at the end of a step, including those of earlier runs. A finished pod that names a claim
 // blocks the deletion of that claim, and keeps Longhorn from mounting the volume again for the server's pod.
 // No step needs an earlier Job of a script: what it has done is recorded on the volume and in the journal.
-import { hasOurLabels } from "../cluster/fieldOwners";
+import { hasOurLabels } from "../cluster/fieldOwners.ts";
 import type { V1Job } from "@kubernetes/client-node";
-import { nameOf } from "../cluster/fields";
-import { isEntryOf } from "../cluster/journal";
-import { removeIfExists } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { LeaseHeld } from "../cluster/lease";
-import { kubectl } from "../config/commands";
-import { phaseOf } from "../run/phase";
-import type { StepContext } from "../run/step";
-import { removeIfFinished } from "./finishedJobs";
-import { keepFailedJobLog, readJobLog } from "./jobLog";
-import { hasCondition, hasEnded } from "./nodeJob";
+import { nameOf } from "../cluster/fields.ts";
+import { isEntryOf } from "../cluster/journal.ts";
+import { removeIfExists } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { LeaseHeld } from "../cluster/lease.ts";
+import { kubectl } from "../config/commands.ts";
+import { phaseOf } from "../run/phase.ts";
+import type { StepContext } from "../run/step.ts";
+import { removeIfFinished } from "./finishedJobs.ts";
+import { keepFailedJobLog, readJobLog } from "./jobLog.ts";
+import { hasCondition, hasEnded } from "./nodeJob.ts";
 
 type Job = V1Job & KubeObject;
 

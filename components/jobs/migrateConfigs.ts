@@ -1,4 +1,4 @@
-import { headlessService } from "../chart/objects";
+import { headlessService } from "../chart/objects.ts";
 
 /**
  * Returns the two configs for `bao operator migrate`: forth.hcl copies the file storage to Raft, and back.hcl

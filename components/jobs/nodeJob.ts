@@ -9,10 +9,10 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from "@kubernetes/client-node";
-import { type WaitLimits, type KubeClient, removeIfExists, type KubeReader } from "../cluster/kubeClient";
-import { withoutCopyContainer } from "../cluster/copyContainer";
-import type { KubeObject } from "../cluster/kubeObject";
-import { serverContainer } from "../cluster/serverContainer";
+import { type WaitLimits, type KubeClient, removeIfExists, type KubeReader } from "../cluster/kubeClient.ts";
+import { withoutCopyContainer } from "../cluster/copyContainer.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
 import {
   hasScriptStarted,
   hasSidecar,
@@ -22,24 +22,24 @@ import {
   SCRIPT_CONTAINER,
   type JobResult,
   showProgress,
-} from "./jobResult";
-import { fileAnnotations, filesVolume, readJobScripts } from "./jobFiles";
-import { recordFinished, removeIfFinished } from "./finishedJobs";
-import { keepFailedJobLog } from "./jobLog";
-import { CONTAINER_SECURITY, podSecurity, withImageUser } from "./podSecurity";
-import { logProgress, Refused, type StepContext } from "../run/step";
-import { withJobResources } from "./start/podResources";
-import { JobStart, PodNotStarted } from "./start/podStart";
-import { NO_EVICTION } from "./podEviction";
-import { trialPod, type TrialPod } from "./trialPod";
-import type { StepInput } from "../run/stepInput";
-import { meshMetadata, OUTSIDE_MESH } from "./serviceMesh";
-import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths";
-import { until } from "../run/until";
-import { OUR_LABELS } from "../cluster/fieldOwners";
-import { withRemedy } from "../config/remedy";
-import { evenIfResumed } from "../access/underLease";
-import { ownSecret } from "../cluster/ownSecret";
+} from "./jobResult.ts";
+import { fileAnnotations, filesVolume, readJobScripts } from "./jobFiles.ts";
+import { recordFinished, removeIfFinished } from "./finishedJobs.ts";
+import { keepFailedJobLog } from "./jobLog.ts";
+import { CONTAINER_SECURITY, podSecurity, withImageUser } from "./podSecurity.ts";
+import { logProgress, Refused, type StepContext } from "../run/step.ts";
+import { withJobResources } from "./start/podResources.ts";
+import { JobStart, PodNotStarted } from "./start/podStart.ts";
+import { NO_EVICTION } from "./podEviction.ts";
+import { trialPod, type TrialPod } from "./trialPod.ts";
+import type { StepInput } from "../run/stepInput.ts";
+import { meshMetadata, OUTSIDE_MESH } from "./serviceMesh.ts";
+import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths.ts";
+import { until } from "../run/until.ts";
+import { OUR_LABELS } from "../cluster/fieldOwners.ts";
+import { withRemedy } from "../config/remedy.ts";
+import { evenIfResumed } from "../access/underLease.ts";
+import { ownSecret } from "../cluster/ownSecret.ts";
 
 const MOUNT = { name: "bao", mountPath: "/bao" };
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

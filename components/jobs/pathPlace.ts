@@ -1,8 +1,8 @@
 // Tells where a path of the server's container is stored. That decides whether another pod has the same file.
 import type { V1StatefulSet, V1Volume, V1VolumeMount } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { serverContainer } from "../cluster/serverContainer";
-import { isNodeFolder } from "../openbao/config/volumePaths";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { isNodeFolder } from "../openbao/config/volumePaths.ts";
 
 export interface PathPlace {
   /**

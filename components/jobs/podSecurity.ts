@@ -5,9 +5,9 @@ import type {
   V1SecurityContext,
   V1StatefulSet,
 } from "@kubernetes/client-node";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { IMAGE_USER, serverContainer } from "../cluster/serverContainer";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { IMAGE_USER, serverContainer } from "../cluster/serverContainer.ts";
 
 /** The security context of this program's containers, which need no privileges or capabilities. */
 export const CONTAINER_SECURITY: V1SecurityContext = {

@@ -1,12 +1,12 @@
 import type { V1EnvVar, V1Node, V1Pod, V1PodSpec, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
-import { fittingNodes } from "../cluster/nodeFit";
-import { nodeView, statefulSetView } from "../cluster/readWorkload";
-import { serverContainer } from "../cluster/serverContainer";
-import { CONTAINER_SECURITY, podSecurity } from "./podSecurity";
-import { meshMetadata, OUTSIDE_MESH, bypassProxyFor, type MeshMetadata } from "./serviceMesh";
-import { OUR_LABELS } from "../cluster/fieldOwners";
-import { PROBE_LABEL, type Direction } from "../cluster/networkPolicies";
-import type { StepInput } from "../run/stepInput";
+import { fittingNodes } from "../cluster/nodeFit.ts";
+import { nodeView, statefulSetView } from "../cluster/readWorkload.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { CONTAINER_SECURITY, podSecurity } from "./podSecurity.ts";
+import { meshMetadata, OUTSIDE_MESH, bypassProxyFor, type MeshMetadata } from "./serviceMesh.ts";
+import { OUR_LABELS } from "../cluster/fieldOwners.ts";
+import { PROBE_LABEL, type Direction } from "../cluster/networkPolicies.ts";
+import type { StepInput } from "../run/stepInput.ts";
 
 export type Resources = StepInput["jobResources"];
 

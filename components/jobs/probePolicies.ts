@@ -1,7 +1,7 @@
 // The probe pods lack some labels of the server (ADR 3). This file builds the temporary policies with which they are
 // restricted exactly as the first server is, and says for which servers their results then hold.
 import { isDeepStrictEqual } from "node:util";
-import { OUR_LABELS } from "../cluster/fieldOwners";
+import { OUR_LABELS } from "../cluster/fieldOwners.ts";
 import {
   allowRules,
   denyRules,
@@ -12,10 +12,10 @@ import {
   type Direction,
   type PodIdentity,
   type Policy,
-} from "../cluster/networkPolicies";
-import { peerPorts, POLICY_NAME } from "../cluster/raftPolicyObjects";
-import { CANARY_PORTS, probeLabels } from "./probePods";
-import { isAmbient } from "./serviceMesh";
+} from "../cluster/networkPolicies.ts";
+import { peerPorts, POLICY_NAME } from "../cluster/raftPolicyObjects.ts";
+import { CANARY_PORTS, probeLabels } from "./probePods.ts";
+import { isAmbient } from "./serviceMesh.ts";
 
 type Servers = readonly [PodIdentity, ...PodIdentity[]];
 

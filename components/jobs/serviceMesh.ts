@@ -1,5 +1,5 @@
 import type { V1ObjectMeta, V1PodTemplateSpec } from "@kubernetes/client-node";
-import type { PodIdentity } from "../cluster/networkPolicies";
+import type { PodIdentity } from "../cluster/networkPolicies.ts";
 
 export type MeshMetadata = Required<Pick<V1ObjectMeta, "labels" | "annotations">>;
 

@@ -1,7 +1,7 @@
-import { MEMORY_LIMIT_BYTES, type NodeJob, type ServerVolume } from "./nodeJob";
-import type { UnsealMethod } from "../openbao/keys/unsealMethod";
-import type { Facts } from "../run/step";
-import type { StepInput } from "../run/stepInput";
+import { MEMORY_LIMIT_BYTES, type NodeJob, type ServerVolume } from "./nodeJob.ts";
+import type { UnsealMethod } from "../openbao/keys/unsealMethod.ts";
+import type { Facts } from "../run/step.ts";
+import type { StepInput } from "../run/stepInput.ts";
 
 type Timeouts = Pick<StepInput, "podTimeoutSeconds" | "copyTimeoutSeconds">;
 

@@ -2,7 +2,7 @@
 // on a copy of the data, needs. All others are omitted, because a second instance of such a container might
 // unseal, initialise, back up or register a server.
 import type { V1Container, V1PodSpec } from "@kubernetes/client-node";
-import { serverContainer } from "../cluster/serverContainer";
+import { serverContainer } from "../cluster/serverContainer.ts";
 
 /** What the trial migration's test server, which runs on a copy of the data, depends on. */
 export interface CopyNeeds {

@@ -8,13 +8,13 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from "@kubernetes/client-node";
-import { selectorMatchesLabels } from "../cluster/selector";
-import { serverContainer } from "../cluster/serverContainer";
-import { COPY_PORT } from "../openbao/config/loopbackConfig";
-import { SCRIPT_CONTAINER } from "./jobResult";
-import { isPerPod } from "./pathPlace";
-import { ASKS_FOR_EVICTION } from "./podEviction";
-import { neededContainers, type CopyNeeds } from "./trialContainers";
+import { selectorMatchesLabels } from "../cluster/selector.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { COPY_PORT } from "../openbao/config/loopbackConfig.ts";
+import { SCRIPT_CONTAINER } from "./jobResult.ts";
+import { isPerPod } from "./pathPlace.ts";
+import { ASKS_FOR_EVICTION } from "./podEviction.ts";
+import { neededContainers, type CopyNeeds } from "./trialContainers.ts";
 
 type StringMap = Readonly<Record<string, string>>;
 

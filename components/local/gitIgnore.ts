@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
-import { docsPath, quoteForShell } from "../config/commands";
-import { temporaryPathFor } from "./privateFile";
-import { clean } from "../text/text";
+import { docsPath, quoteForShell } from "../config/commands.ts";
+import { temporaryPathFor } from "./privateFile.ts";
+import { clean } from "../text/text.ts";
 
 /** Stands for any text in a file name. No real name contains this character, whereas one may contain "*". */
 const ANY = "\0";

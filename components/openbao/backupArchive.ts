@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { tarEntries } from "../local/tarFile";
+import { tarEntries } from "../local/tarFile.ts";
 
 /**
  * Names inside the archive that jobs/backupFile.sh creates. The manifest has one line for each file: its

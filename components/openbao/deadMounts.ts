@@ -1,11 +1,11 @@
 // Detects mounts whose plugin is missing. The server still starts and lists such a mount, so only a request
 // to the mount reveals the problem.
-import { TaskStack } from "./inventory/taskStack";
-import { ReadWindow } from "./inventory/readWindow";
-import { askMount, type MountState } from "./mountHelp";
-import { encodePath, type OpenBao } from "./openBaoClient";
-import type { Mount } from "./passiveEngines";
-import type { Credential } from "./keys/concealed";
+import { TaskStack } from "./inventory/taskStack.ts";
+import { ReadWindow } from "./inventory/readWindow.ts";
+import { askMount, type MountState } from "./mountHelp.ts";
+import { encodePath, type OpenBao } from "./openBaoClient.ts";
+import type { Mount } from "./passiveEngines.ts";
+import type { Credential } from "./keys/concealed.ts";
 
 /** Returns the given mounts for which the server says that their plugin does not run. */
 export function deadMounts(bao: OpenBao, token: Credential, mounts: readonly Mount[]): Promise<Mount[]> {

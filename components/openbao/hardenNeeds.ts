@@ -1,14 +1,14 @@
 // Checks the token permissions and the leases that stage harden and Raft snapshots depend on. The preflight
 // checks and the steps share this file, so that both test the same conditions and print the same remedies.
-import { textsAt } from "../cluster/fields";
-import { clean } from "../text/text";
-import { listNamespaces } from "./namespaces";
-import { encodePath, type OpenBao } from "./openBaoClient";
-import { record, unexpected } from "./openBaoStatus";
-import { setConfig, docsPath, bao as baoCommand } from "../config/commands";
-import type { Remedy, RemedyPart } from "../config/remedy";
-import type { Credential } from "./keys/concealed";
-import { isAtLeast } from "../text/version";
+import { textsAt } from "../cluster/fields.ts";
+import { clean } from "../text/text.ts";
+import { listNamespaces } from "./namespaces.ts";
+import { encodePath, type OpenBao } from "./openBaoClient.ts";
+import { record, unexpected } from "./openBaoStatus.ts";
+import { setConfig, docsPath, bao as baoCommand } from "../config/commands.ts";
+import type { Remedy, RemedyPart } from "../config/remedy.ts";
+import type { Credential } from "./keys/concealed.ts";
+import { isAtLeast } from "../text/version.ts";
 
 /**
  * A permission that a token needs: `capabilities` are tested on the API path `path`, and `rule` is the policy

@@ -1,7 +1,7 @@
-import { KubeError, type KubeClient, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { OUR_LABELS } from "../cluster/fieldOwners";
-import { configMapsPath } from "../cluster/paths";
+import { KubeError, type KubeClient, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { OUR_LABELS } from "../cluster/fieldOwners.ts";
+import { configMapsPath } from "../cluster/paths.ts";
 
 /**
  * The name of the ConfigMap (the "claim") that records which run may initialise the store, and how far the

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { readClaim, takeClaim, updateClaim, type InitClaim } from "./initClaim";
-import { SavedInFallbackSecret } from "./keys/keySecretWriter";
-import type { KubeClient } from "../cluster/kubeClient";
-import type { OwnedLease } from "../cluster/lease";
-import { mutatingOpenBao, OpenBaoUnreachable, type OpenBao } from "./openBaoClient";
-import { record, sealStatus, settledStatus, unexpected } from "./openBaoStatus";
-import type { InitKeys } from "./keys/keySecret";
-import { conceal } from "./keys/concealed";
+import { readClaim, takeClaim, updateClaim, type InitClaim } from "./initClaim.ts";
+import { SavedInFallbackSecret } from "./keys/keySecretWriter.ts";
+import type { KubeClient } from "../cluster/kubeClient.ts";
+import type { OwnedLease } from "../cluster/lease.ts";
+import { mutatingOpenBao, OpenBaoUnreachable, type OpenBao } from "./openBaoClient.ts";
+import { record, sealStatus, settledStatus, unexpected } from "./openBaoStatus.ts";
+import type { InitKeys } from "./keys/keySecret.ts";
+import { conceal } from "./keys/concealed.ts";
 
 const INIT_TIMEOUT_MS = 60_000;
 /** How long to wait for the server to respond again after the response to the init request was lost. */

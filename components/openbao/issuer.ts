@@ -1,13 +1,13 @@
 // The issuer of identity tokens. OpenBao stores this setting once in each namespace, under a key that ends in a slash. No
 // copy between file storage and Raft can keep such a key, so the program writes the setting again through the API.
-import { at } from "../cluster/fields";
-import { bao as baoCommand, type Command } from "../config/commands";
-import { TaskStack } from "./inventory/taskStack";
-import type { Credential } from "./keys/concealed";
-import { listNamespaces } from "./namespaces";
-import { mutatingOpenBao, type OpenBao } from "./openBaoClient";
-import { unexpected } from "./openBaoStatus";
-import type { Mount } from "./passiveEngines";
+import { at } from "../cluster/fields.ts";
+import { bao as baoCommand, type Command } from "../config/commands.ts";
+import { TaskStack } from "./inventory/taskStack.ts";
+import type { Credential } from "./keys/concealed.ts";
+import { listNamespaces } from "./namespaces.ts";
+import { mutatingOpenBao, type OpenBao } from "./openBaoClient.ts";
+import { unexpected } from "./openBaoStatus.ts";
+import type { Mount } from "./passiveEngines.ts";
 
 export const ISSUER_PATH = "identity/oidc/config";
 const PARALLEL_REQUESTS = 8;

@@ -1,7 +1,7 @@
 // Asks whether a mount works, with a help request. Every valid token may send one, and a plugin answers it without reading
 // its data or calling other systems.
-import { textsAt } from "../cluster/fields";
-import { OpenBaoUnreachable, type OpenBaoReply } from "./openBaoClient";
+import { textsAt } from "../cluster/fields.ts";
+import { OpenBaoUnreachable, type OpenBaoReply } from "./openBaoClient.ts";
 
 /**
  * - `dead`: the server has the mount, but says that its plugin does not run.

@@ -1,7 +1,7 @@
-import { listNamespaces } from "./namespaces";
-import type { OpenBao, OpenBaoReply } from "./openBaoClient";
-import { record, sealStatus, unexpected } from "./openBaoStatus";
-import type { Credential } from "./keys/concealed";
+import { listNamespaces } from "./namespaces.ts";
+import type { OpenBao, OpenBaoReply } from "./openBaoClient.ts";
+import { record, sealStatus, unexpected } from "./openBaoStatus.ts";
+import type { Credential } from "./keys/concealed.ts";
 
 /** The mount tables that each namespace can have. */
 const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;

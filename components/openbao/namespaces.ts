@@ -1,7 +1,7 @@
-import { assertNamespaceAccessible } from "./inventory/inventoryReader";
-import { encodePath, type OpenBao } from "./openBaoClient";
-import { record, unexpected } from "./openBaoStatus";
-import type { Credential } from "./keys/concealed";
+import { assertNamespaceAccessible } from "./inventory/inventoryReader.ts";
+import { encodePath, type OpenBao } from "./openBaoClient.ts";
+import { record, unexpected } from "./openBaoStatus.ts";
+import type { Credential } from "./keys/concealed.ts";
 
 /** An OpenBao namespace. */
 export interface Namespace {

@@ -2,13 +2,13 @@
 // settings of its mounts name. The server config does not show these.
 import { posix } from "node:path";
 import { unescape } from "node:querystring";
-import { at, booleanAt, textAt, textsAt } from "../cluster/fields";
-import { topLevel, type ServerConfig } from "./config/configBlocks";
-import { auditDevices } from "./config/serverConfig";
-import type { Credential } from "./keys/concealed";
-import { encodePath, type OpenBao } from "./openBaoClient";
-import { record, unexpected } from "./openBaoStatus";
-import type { Mount } from "./passiveEngines";
+import { at, booleanAt, textAt, textsAt } from "../cluster/fields.ts";
+import { topLevel, type ServerConfig } from "./config/configBlocks.ts";
+import { auditDevices } from "./config/serverConfig.ts";
+import type { Credential } from "./keys/concealed.ts";
+import { encodePath, type OpenBao } from "./openBaoClient.ts";
+import { record, unexpected } from "./openBaoStatus.ts";
+import type { Mount } from "./passiveEngines.ts";
 
 /** The file of an audit device. */
 export interface AuditLog {

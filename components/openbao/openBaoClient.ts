@@ -4,11 +4,11 @@ import type { Socket } from "node:net";
 import { Writable, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { TLSSocket } from "node:tls";
-import { mutating } from "../cluster/failpoint";
-import { textsAt, timeOf } from "../cluster/fields";
-import { reveal, type Credential } from "./keys/concealed";
-import { RateLimited, waitOutQuota, type QuotaWait } from "./quota/rateLimited";
-import { repeatAfterLoss } from "../cluster/link/linkWatch";
+import { mutating } from "../cluster/failpoint.ts";
+import { textsAt, timeOf } from "../cluster/fields.ts";
+import { reveal, type Credential } from "./keys/concealed.ts";
+import { RateLimited, waitOutQuota, type QuotaWait } from "./quota/rateLimited.ts";
+import { repeatAfterLoss } from "../cluster/link/linkWatch.ts";
 
 const MAX_REPLY_BYTES = 64 * 1024 * 1024;
 const DEFAULT_QUOTA_WAIT: QuotaWait = { limitMs: 120_000 };

@@ -7,9 +7,9 @@ import {
   type OpenBaoCall,
   type OpenBaoReply,
   type StatusClient,
-} from "./openBaoClient";
-import { isMap } from "../cluster/fields";
-import { reveal, type Credential } from "./keys/concealed";
+} from "./openBaoClient.ts";
+import { isMap } from "../cluster/fields.ts";
+import { reveal, type Credential } from "./keys/concealed.ts";
 
 /** The delay before retrying a node that responded with an error. */
 const RETRY_DELAY_MS = 500;

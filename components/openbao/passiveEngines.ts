@@ -1,8 +1,8 @@
-import { AUTH_SHAPES } from "./inventory/readCollections";
-import { listNamespaces } from "./namespaces";
-import type { OpenBao } from "./openBaoClient";
-import { record, unexpected } from "./openBaoStatus";
-import type { Credential } from "./keys/concealed";
+import { AUTH_SHAPES } from "./inventory/readCollections.ts";
+import { listNamespaces } from "./namespaces.ts";
+import type { OpenBao } from "./openBaoClient.ts";
+import { record, unexpected } from "./openBaoStatus.ts";
+import type { Credential } from "./keys/concealed.ts";
 
 /**
  * Secrets engines that never change external systems on their own ("quiet" engines). Other engines may rotate

@@ -1,17 +1,17 @@
 // Reads the listeners of a server's pod from Kubernetes, so that they are known before anything connects to them.
 import type { V1Pod } from "@kubernetes/client-node";
-import { CONFIG_KEY, configMapName } from "../chart/objects";
-import { at } from "../cluster/fields";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { configMapsPath, podsPath } from "../cluster/paths";
-import type { ServerConfig } from "./config/configBlocks";
-import { readConfigFiles } from "./config/configFiles";
-import { forwardedListener } from "./config/forwardedListener";
-import { ServerConfigError } from "./config/hclTokens";
-import { mergedConfig } from "./config/mergedConfig";
-import { admittedPeers, deniesPeer, describeDenial } from "./config/proxyProtocol";
-import type { TrustedServer } from "./podTrust";
+import { CONFIG_KEY, configMapName } from "../chart/objects.ts";
+import { at } from "../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { configMapsPath, podsPath } from "../cluster/paths.ts";
+import type { ServerConfig } from "./config/configBlocks.ts";
+import { readConfigFiles } from "./config/configFiles.ts";
+import { forwardedListener } from "./config/forwardedListener.ts";
+import { ServerConfigError } from "./config/hclTokens.ts";
+import { mergedConfig } from "./config/mergedConfig.ts";
+import { admittedPeers, deniesPeer, describeDenial } from "./config/proxyProtocol.ts";
+import type { TrustedServer } from "./podTrust.ts";
 
 export interface PodConfig {
   readonly pod: V1Pod | undefined;

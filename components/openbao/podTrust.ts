@@ -1,8 +1,8 @@
-import type { TlsConfig } from "../config/platformConfig";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import type { PodTls } from "../cluster/podSocket";
-import { headlessService } from "../chart/objects";
+import type { TlsConfig } from "../config/platformConfig.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { PodTls } from "../cluster/podSocket.ts";
+import { headlessService } from "../chart/objects.ts";
 
 /** The settings that are needed to verify the certificate of a server pod. */
 export interface TrustedServer {

@@ -2,12 +2,12 @@
 // ten seconds, even if the member has died since. It skips node ids that were marked with
 // `sys/storage/raft/demote`. Up to OpenBao 2.6.2, an id can be marked before its node joins. Later versions
 // accept only the id of an existing member.
-import { at, booleanAt, textsAt } from "../cluster/fields";
-import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "./openBaoClient";
-import { peerOf, record, unexpected, type RaftPeer } from "./openBaoStatus";
-import { bao as baoCommand, docsPath } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import type { Credential } from "./keys/concealed";
+import { at, booleanAt, textsAt } from "../cluster/fields.ts";
+import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "./openBaoClient.ts";
+import { peerOf, record, unexpected, type RaftPeer } from "./openBaoStatus.ts";
+import { bao as baoCommand, docsPath } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import type { Credential } from "./keys/concealed.ts";
 
 /**
  * The API paths for demoting, promoting and removing a Raft member. The token needs the "update" capability

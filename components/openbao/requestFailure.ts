@@ -1,12 +1,12 @@
 // Classifies why a request to an OpenBao server got no usable response, by inspecting the error and its
 // causes.
-import { KubeError } from "../cluster/kubeClient";
-import { textAt } from "../cluster/fields";
-import { NoAnswer } from "./openBaoClient";
-import { UnexpectedReply } from "./openBaoStatus";
-import { LoopbackDenied } from "./podListeners";
-import { NoCaCertificate } from "./podTrust";
-import { RateLimited } from "./quota/rateLimited";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { textAt } from "../cluster/fields.ts";
+import { NoAnswer } from "./openBaoClient.ts";
+import { UnexpectedReply } from "./openBaoStatus.ts";
+import { LoopbackDenied } from "./podListeners.ts";
+import { NoCaCertificate } from "./podTrust.ts";
+import { RateLimited } from "./quota/rateLimited.ts";
 
 export type RequestFailure =
   | {

@@ -1,10 +1,10 @@
 // The options with which `bao` verifies the certificate of the server in its own pod.
 import { posix } from "node:path";
 import type { V1PodSpec } from "@kubernetes/client-node";
-import { serverContainer } from "../cluster/serverContainer";
-import { kubectl, type Command } from "../config/commands";
-import { tlsSchema, type TlsConfig } from "../config/platformConfig";
-import { expectedServerName, type TrustedServer } from "./podTrust";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { kubectl, type Command } from "../config/commands.ts";
+import { tlsSchema, type TlsConfig } from "../config/platformConfig.ts";
+import { expectedServerName, type TrustedServer } from "./podTrust.ts";
 
 /**
  * Returns the options of `bao` for the listener on loopback. Few certificates are valid for that address, so the options

@@ -1,8 +1,8 @@
-import { deliveryOf } from "./deliveryOf";
-import { readRelease } from "./releaseReader";
-import { isPaused } from "./pause/pauseRecord";
-import { Refused, type StepContext } from "../run/step";
-import { APPLYING_ANNOTATION, type Release } from "./release";
+import { deliveryOf } from "./deliveryOf.ts";
+import { readRelease } from "./releaseReader.ts";
+import { isPaused } from "./pause/pauseRecord.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { APPLYING_ANNOTATION, type Release } from "./release.ts";
 
 /**
  * Has the release's Helm values applied once by the delivery's tool, and waits until `missing`

@@ -1,12 +1,12 @@
-import type { KubeObject } from "../cluster/kubeObject";
-import type { PauseRecord } from "./pause/pauseRecord";
-import type { StepContext, Obstacle } from "../run/step";
-import type { DeliveryFacts } from "./deliveryFacts";
-import type { Release, ReleaseName } from "./release";
-import type { Landing, OverrideLanding } from "./landing";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { RemedyPart } from "../config/remedy";
-import type { Comparison } from "./edits/edit";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { PauseRecord } from "./pause/pauseRecord.ts";
+import type { StepContext, Obstacle } from "../run/step.ts";
+import type { DeliveryFacts } from "./deliveryFacts.ts";
+import type { Release, ReleaseName } from "./release.ts";
+import type { Landing, OverrideLanding } from "./landing.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import type { Comparison } from "./edits/edit.ts";
 
 /** A value that a post-renderer gives to a field, whatever the chart has rendered. */
 export interface FixedField {

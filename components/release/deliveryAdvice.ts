@@ -1,7 +1,7 @@
-import { docsPath, kubectl, setConfig, type Command } from "../config/commands";
-import type { Remedy, RemedyPart } from "../config/remedy";
-import type { ReleaseName } from "./release";
-import { upgradeWithTool, type ChartUpgrade } from "./upgradeAdvice";
+import { docsPath, kubectl, setConfig, type Command } from "../config/commands.ts";
+import type { Remedy, RemedyPart } from "../config/remedy.ts";
+import type { ReleaseName } from "./release.ts";
+import { upgradeWithTool, type ChartUpgrade } from "./upgradeAdvice.ts";
 
 /** The section of the manual for a server that has got the Helm values for Raft without a migration. */
 export const EARLY_VALUES_PAGE = "troubleshooting.md#the-values-for-raft-were-applied-too-early";

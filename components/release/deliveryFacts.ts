@@ -1,15 +1,15 @@
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubePermission } from "../cluster/permission";
-import { setConfig } from "../config/commands";
-import type { Remedy, RemedyPart } from "../config/remedy";
-import type { ReleaseName, Release } from "./release";
-import type { DeliveryAdvice } from "./deliveryAdvice";
-import type { HelmPlace } from "./record/helmName";
-import type { Obstacle } from "../run/step";
-import type { KubeObject } from "../cluster/kubeObject";
-import type { PlannedWrite } from "../cluster/dryRun";
-import { clean } from "../text/text";
-import type { ChartId } from "../chart/defaults";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubePermission } from "../cluster/permission.ts";
+import { setConfig } from "../config/commands.ts";
+import type { Remedy, RemedyPart } from "../config/remedy.ts";
+import type { ReleaseName, Release } from "./release.ts";
+import type { DeliveryAdvice } from "./deliveryAdvice.ts";
+import type { HelmPlace } from "./record/helmName.ts";
+import type { Obstacle } from "../run/step.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { PlannedWrite } from "../cluster/dryRun.ts";
+import { clean } from "../text/text.ts";
+import type { ChartId } from "../chart/defaults.ts";
 
 /**
  * The properties and read-only queries of a delivery, which is the way in which the chart is deployed (Flux,

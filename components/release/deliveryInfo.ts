@@ -1,10 +1,10 @@
-import type { DeliveryFacts } from "./deliveryFacts";
-import { externalFacts } from "./external/externalFacts";
-import { fluxFacts } from "./flux/fluxFacts";
-import { helmFacts } from "./helm/helmFacts";
-import type { ReleaseName } from "./release";
-import { argocdFacts } from "./argocd/argocdFacts";
-import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
+import type { DeliveryFacts } from "./deliveryFacts.ts";
+import { externalFacts } from "./external/externalFacts.ts";
+import { fluxFacts } from "./flux/fluxFacts.ts";
+import { helmFacts } from "./helm/helmFacts.ts";
+import type { ReleaseName } from "./release.ts";
+import { argocdFacts } from "./argocd/argocdFacts.ts";
+import { DEFAULT_DELIVERY } from "../config/deliveryConfig.ts";
 
 const FACTS: Readonly<Record<NonNullable<ReleaseName["delivery"]>, DeliveryFacts>> = {
   flux: fluxFacts,

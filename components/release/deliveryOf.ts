@@ -1,10 +1,10 @@
-import type { Delivery } from "./delivery";
-import { externalDelivery } from "./external/externalDelivery";
-import { fluxDelivery } from "./flux/fluxDelivery";
-import { helmDelivery } from "./helm/helmDelivery";
-import type { ReleaseName } from "./release";
-import { argocdDelivery } from "./argocd/argocdDelivery";
-import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
+import type { Delivery } from "./delivery.ts";
+import { externalDelivery } from "./external/externalDelivery.ts";
+import { fluxDelivery } from "./flux/fluxDelivery.ts";
+import { helmDelivery } from "./helm/helmDelivery.ts";
+import type { ReleaseName } from "./release.ts";
+import { argocdDelivery } from "./argocd/argocdDelivery.ts";
+import { DEFAULT_DELIVERY } from "../config/deliveryConfig.ts";
 
 const DELIVERIES: Readonly<Record<NonNullable<ReleaseName["delivery"]>, Delivery>> = {
   flux: fluxDelivery,

@@ -1,20 +1,20 @@
-import { labelsAt } from "../cluster/fields";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import type { DetectedDelivery } from "./deliveryFacts";
-import { fluxFacts } from "./flux/fluxFacts";
-import { helmOwnerOf, plainRelease } from "./record/helmName";
-import { helmRevisions, deployedOf, helmRecord, type HelmRevision } from "./record/helmRecord";
-import { FLUX_OWNER } from "./locateRelease";
-import { helmReleaseOf, type ReleaseName } from "./release";
-import { detectDeploymentTool } from "./detectTool";
-import { usesDelivery, type Delivery } from "../config/deliveryConfig";
-import { describeApplication } from "./argocd/argoApplications";
-import { findServerApplication } from "./argocd/serverApplication";
-import { SYNC_STATE } from "./argocd/pinnedRelease";
-import { pauseSecretPath } from "./pause/pauseSecret";
-import { ifForbidden } from "./ifForbidden";
-import { subcharts } from "./helm/helmChart";
+import { labelsAt } from "../cluster/fields.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { DetectedDelivery } from "./deliveryFacts.ts";
+import { fluxFacts } from "./flux/fluxFacts.ts";
+import { helmOwnerOf, plainRelease } from "./record/helmName.ts";
+import { helmRevisions, deployedOf, helmRecord, type HelmRevision } from "./record/helmRecord.ts";
+import { FLUX_OWNER } from "./locateRelease.ts";
+import { helmReleaseOf, type ReleaseName } from "./release.ts";
+import { detectDeploymentTool } from "./detectTool.ts";
+import { usesDelivery, type Delivery } from "../config/deliveryConfig.ts";
+import { describeApplication } from "./argocd/argoApplications.ts";
+import { findServerApplication } from "./argocd/serverApplication.ts";
+import { SYNC_STATE } from "./argocd/pinnedRelease.ts";
+import { pauseSecretPath } from "./pause/pauseSecret.ts";
+import { ifForbidden } from "./ifForbidden.ts";
+import { subcharts } from "./helm/helmChart.ts";
 
 /**
  * Detects how the chart is deployed. It looks for a Flux HelmRelease first, and otherwise for Helm's release

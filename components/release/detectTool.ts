@@ -1,12 +1,12 @@
-import { at, labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
-import { managersOf, ownersOf } from "../cluster/fieldOwners";
-import { itemsOf, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { clean } from "../text/text";
-import { applicationsOf, describeApplication, isTracked } from "./argocd/argoApplications";
-import { helmOwnerOf } from "./record/helmName";
-import type { ReleaseName } from "./release";
-import { ifForbidden } from "./ifForbidden";
+import { at, labelsAt, listAt, nameOf, textAt } from "../cluster/fields.ts";
+import { managersOf, ownersOf } from "../cluster/fieldOwners.ts";
+import { itemsOf, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { clean } from "../text/text.ts";
+import { applicationsOf, describeApplication, isTracked } from "./argocd/argoApplications.ts";
+import { helmOwnerOf } from "./record/helmName.ts";
+import type { ReleaseName } from "./release.ts";
+import { ifForbidden } from "./ifForbidden.ts";
 
 const HELM_CHARTS = "/apis/helm.cattle.io/v1/helmcharts";
 

@@ -1,16 +1,16 @@
 // Removes what the migration has left in the metadata of the user's objects. A field that one of this program's field
 // managers owns makes a later server-side apply fail with a conflict, and stays when it is removed from Git.
-import { CHART_REVISION } from "../cluster/copyContainer";
-import { disowningPatch } from "../cluster/fieldOwners";
-import { KubeError } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath, statefulSetsPath } from "../cluster/paths";
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
-import { deliveryOf } from "./deliveryOf";
-import { ifForbidden } from "./ifForbidden";
-import { shortName, writersOf } from "./pause/pauseRecord";
-import { readRelease, releasePath } from "./releaseReader";
+import { CHART_REVISION } from "../cluster/copyContainer.ts";
+import { disowningPatch } from "../cluster/fieldOwners.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { podsPath, statefulSetsPath } from "../cluster/paths.ts";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { deliveryOf } from "./deliveryOf.ts";
+import { ifForbidden } from "./ifForbidden.ts";
+import { shortName, writersOf } from "./pause/pauseRecord.ts";
+import { readRelease, releasePath } from "./releaseReader.ts";
 
 /** The statuses with which RBAC or an admission policy refuses a patch. */
 const DENIED = [400, 403, 422];

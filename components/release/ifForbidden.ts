@@ -1,4 +1,4 @@
-import { KubeError } from "../cluster/kubeClient";
+import { KubeError } from "../cluster/kubeClient.ts";
 
 /** A `catch` handler for a request that the user may lack the permission for. It rethrows every other error. */
 export function ifForbidden<T>(fallback: T): (error: unknown) => T {

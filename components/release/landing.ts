@@ -1,9 +1,9 @@
-import type { Remedy } from "../config/remedy";
-import type { Obstacle, StepContext } from "../run/step";
-import type { Release, ReleaseName } from "./release";
-import type { ValueDifference } from "./values/valueDifferences";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
+import type { Remedy } from "../config/remedy.ts";
+import type { Obstacle, StepContext } from "../run/step.ts";
+import type { Release, ReleaseName } from "./release.ts";
+import type { ValueDifference } from "./values/valueDifferences.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
 
 /**
  * How the Helm values get from Git into the release. Stage land, stage harden and the end of a rollback use

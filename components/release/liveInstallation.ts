@@ -1,12 +1,12 @@
 // Reads the objects with which this cluster follows Git. They show which of a repository's overlays is this cluster's.
-import { itemsOf, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { APPLICATIONS, applies } from "./argocd/argoApplications";
-import { applierOf } from "./flux/fluxOwner";
-import { helmReleaseIn } from "./flux/helmRelease";
-import { ifForbidden } from "./ifForbidden";
-import type { ReleaseName } from "./release";
-import { findRelease } from "./releaseReader";
+import { itemsOf, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { APPLICATIONS, applies } from "./argocd/argoApplications.ts";
+import { applierOf } from "./flux/fluxOwner.ts";
+import { helmReleaseIn } from "./flux/helmRelease.ts";
+import { ifForbidden } from "./ifForbidden.ts";
+import type { ReleaseName } from "./release.ts";
+import { findRelease } from "./releaseReader.ts";
 
 /** What the cluster shows about the release, and about the objects that follow Git. */
 export interface LiveInstallation extends Pick<ReleaseName, "release" | "namespace"> {

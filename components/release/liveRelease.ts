@@ -1,18 +1,18 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { chartIn } from "../chart/chartVersion";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { statefulSetsPath } from "../cluster/paths";
-import type { ServerConfig } from "../openbao/config/configBlocks";
-import { sourceStorage } from "../openbao/config/serverConfig";
-import { haRaftConfig } from "../openbao/config/targetValues";
-import { helmOwnerOf } from "./record/helmName";
-import type { ReleaseName, Release } from "./release";
-import { pauseSecretPath, storedState } from "./pause/pauseSecret";
-import { layerOf, layerPath } from "./values/layers";
-import { configValue } from "../openbao/config/configValue";
-import { raftValues, STANDALONE_VALUES } from "../chart/modes";
-import { CONFIG_KEY, configMapName } from "../chart/objects";
+import { chartIn } from "../chart/chartVersion.ts";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../cluster/paths.ts";
+import type { ServerConfig } from "../openbao/config/configBlocks.ts";
+import { sourceStorage } from "../openbao/config/serverConfig.ts";
+import { haRaftConfig } from "../openbao/config/targetValues.ts";
+import { helmOwnerOf } from "./record/helmName.ts";
+import type { ReleaseName, Release } from "./release.ts";
+import { pauseSecretPath, storedState } from "./pause/pauseSecret.ts";
+import { layerOf, layerPath } from "./values/layers.ts";
+import { configValue } from "../openbao/config/configValue.ts";
+import { raftValues, STANDALONE_VALUES } from "../chart/modes.ts";
+import { CONFIG_KEY, configMapName } from "../chart/objects.ts";
 
 /**
  * Reconstructs the release from its live objects. This is necessary because

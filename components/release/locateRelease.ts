@@ -1,16 +1,16 @@
-import { labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
-import { itemsOf, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { statefulSetsPath } from "../cluster/paths";
-import { releasePlace, fluxFacts } from "./flux/fluxFacts";
-import { readPlainHelmRelease } from "./helm/plainHelmRelease";
-import { helmOwnerOf, plainRelease, recordedRelease } from "./record/helmName";
-import { deployedOf, helmRecord, helmRevisions } from "./record/helmRecord";
-import { installedName, installedBy } from "./flux/installedName";
-import { helmReleaseOf, type HelmReleaseRef, type ReleaseName } from "./release";
-import { type HelmRelease, fluxRelease, helmReleaseIn } from "./flux/helmRelease";
-import { usesDelivery } from "../config/deliveryConfig";
-import { ifForbidden } from "./ifForbidden";
+import { labelsAt, listAt, nameOf, textAt } from "../cluster/fields.ts";
+import { itemsOf, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../cluster/paths.ts";
+import { releasePlace, fluxFacts } from "./flux/fluxFacts.ts";
+import { readPlainHelmRelease } from "./helm/plainHelmRelease.ts";
+import { helmOwnerOf, plainRelease, recordedRelease } from "./record/helmName.ts";
+import { deployedOf, helmRecord, helmRevisions } from "./record/helmRecord.ts";
+import { installedName, installedBy } from "./flux/installedName.ts";
+import { helmReleaseOf, type HelmReleaseRef, type ReleaseName } from "./release.ts";
+import { type HelmRelease, fluxRelease, helmReleaseIn } from "./flux/helmRelease.ts";
+import { usesDelivery } from "../config/deliveryConfig.ts";
+import { ifForbidden } from "./ifForbidden.ts";
 
 /**
  * The API group of Flux's HelmRelease. It is also the prefix of the labels in which Flux records the

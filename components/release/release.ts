@@ -1,8 +1,8 @@
-import type { Delivery } from "../config/deliveryConfig";
-import type { Remedy } from "../config/remedy";
-import { enablesRaft } from "../chart/modes";
-import { valueIn, VALUES } from "../chart/values";
-import { record } from "../openbao/openBaoStatus";
+import type { Delivery } from "../config/deliveryConfig.ts";
+import type { Remedy } from "../config/remedy.ts";
+import { enablesRaft } from "../chart/modes.ts";
+import { valueIn, VALUES } from "../chart/values.ts";
+import { record } from "../openbao/openBaoStatus.ts";
 
 /**
  * The release that installs the server, as steps and checks see it. Each delivery builds it from its own

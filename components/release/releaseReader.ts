@@ -1,6 +1,6 @@
-import type { KubeReader } from "../cluster/kubeClient";
-import { deliveryInfo } from "./deliveryInfo";
-import type { ReleaseName, Release } from "./release";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import { deliveryInfo } from "./deliveryInfo.ts";
+import type { ReleaseName, Release } from "./release.ts";
 
 /**
  * Returns the API path of the object that has the pause annotations: the HelmRelease, or this program's pause

@@ -1,5 +1,5 @@
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
 
 /**
  * Waits until the live objects have the applied Helm values.

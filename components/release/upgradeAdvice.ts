@@ -1,9 +1,9 @@
 // The wording with which each delivery tells the user to apply a new chart and a new image after the migration.
-import { helm } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import { clean } from "../text/text";
-import { plainRelease } from "./record/helmName";
-import { helmReleaseOf, type ReleaseName } from "./release";
+import { helm } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { clean } from "../text/text.ts";
+import { plainRelease } from "./record/helmName.ts";
+import { helmReleaseOf, type ReleaseName } from "./release.ts";
 
 /** Where the chart's version and values are set. */
 export interface ChartSource {

@@ -1,8 +1,8 @@
 // The normal end of a run that needs the user to get Helm values into Git. The step and `status` give the same advice.
-import type { MergeRequest } from "../cluster/stepFacts";
-import { git as gitCommand, own, type Command } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
-import { Refused } from "./step";
+import type { MergeRequest } from "../cluster/stepFacts.ts";
+import { git as gitCommand, own, type Command } from "../config/commands.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { Refused } from "./step.ts";
 
 export type ValuesPlace = Partial<Pick<MigrationConfig, "git" | "valuesFile">>;
 

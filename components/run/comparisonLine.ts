@@ -1,8 +1,8 @@
 // The sentences that end a comparison. They count items, which are what OpenBao's API shows. The word "entry" is kept for
 // the storage entries that are copied.
-import { clean } from "../text/text";
-import type { Comparison, EntryProof, TrialComparison } from "../cluster/stepFacts";
-import { Refused, type StepContext } from "./step";
+import { clean } from "../text/text.ts";
+import type { Comparison, EntryProof, TrialComparison } from "../cluster/stepFacts.ts";
+import { Refused, type StepContext } from "./step.ts";
 
 /** The counts of a comparison, as the journal has them. An earlier release may have left any of them out. */
 export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison & EntryProof>>;

@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 
 /** OpenBao's default size limit for one Raft entry, in bytes. */
 export const DEFAULT_MAX_ENTRY_BYTES = 1_048_576;

@@ -1,5 +1,5 @@
-import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
-import type { HookDelay } from "../cluster/postStartHook";
+import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal.ts";
+import type { HookDelay } from "../cluster/postStartHook.ts";
 
 /** The seconds that Kubernetes needs to remove the old pod, start the containers of the new one, and route the Service to it. */
 const KUBERNETES_SECONDS = 3;

@@ -1,6 +1,6 @@
 // The config key `replicas` can be raised after stage replicas has passed. The next run then repeats parts of the migration.
-import { lastDone, type JournalEntry } from "../cluster/journal";
-import type { Stage } from "../config/configSchema";
+import { lastDone, type JournalEntry } from "../cluster/journal.ts";
+import type { Stage } from "../config/configSchema.ts";
 
 /** The number of Raft nodes when stage replicas last ended, or undefined if it has not ended yet. */
 export function recordedNodeCount(entries: readonly JournalEntry[]): number | undefined {

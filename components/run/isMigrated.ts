@@ -1,4 +1,4 @@
-import type { MigrationMethod } from "../config/migrationMethod";
+import type { MigrationMethod } from "../config/migrationMethod.ts";
 
 /**
  * Returns true if pod `<release>-0` runs on an initialised Raft store that contains the migrated data.

@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 
 /** Returns how many of the configured nodes have joined the Raft cluster according to the journal. */
 export function joinedNodes(entries: readonly JournalEntry[], replicas: number): number {

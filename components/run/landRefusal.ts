@@ -1,4 +1,4 @@
-import { withRemedy, type Remedy } from "../config/remedy";
+import { withRemedy, type Remedy } from "../config/remedy.ts";
 
 /**
  * The error for a Git checkout into which this program cannot commit the migration's changes (in stage land).

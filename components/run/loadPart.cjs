@@ -1,7 +1,9 @@
-// Loads a part of the program. An installed package loads it from dist/, which was built when the package was
-// packed (package/build/). A checkout bundles it from the current sources (bundle.cjs).
+// Loads a part of the program from dist/, which package/build/ has built. One file starts much faster than hundreds of
+// sources, and a step may run during the outage. A checkout whose sources have changed since the build runs those.
 const { existsSync } = require("node:fs");
+const { enableCompileCache } = require("node:module");
 const { basename, dirname, join } = require("node:path");
+const { isBuiltFromSources } = require("./buildStamp.cjs");
 const { refuseOldNode } = require("./refuseOldNode.cjs");
 const { refuseWindows } = require("./refuseWindows.cjs");
 
@@ -32,7 +34,8 @@ function loadPart(part) {
   // The network policies and alerts that a user's own program imports work on every platform.
   if (part !== "library") refuseWindows();
   if (isInstalled) return loadBuiltFile(`${part}.cjs`);
-  return require("./bundle.cjs").loadBundle(part, `./${PARTS[part]}`);
+  enableCompileCache(join(root, "node_modules/.cache/v8"));
+  return isBuiltFromSources() ? loadBuiltFile(`${part}.cjs`) : require(join(root, `${PARTS[part]}.ts`));
 }
 
-module.exports = { isInstalled, loadPart, PARTS };
+module.exports = { loadPart, PARTS };

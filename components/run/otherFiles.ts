@@ -1,6 +1,6 @@
 // Describes the files that only the first server's volumes hold. jobs/otherFiles.sh lists them during step file-copy.
-import { prose } from "../text/prose";
-import { clean } from "../text/text";
+import { prose } from "../text/prose.ts";
+import { clean } from "../text/text.ts";
 
 interface OtherFile {
   /** The top-level name, with a final slash if it is a folder. */

@@ -1,16 +1,16 @@
 // Tells the user that OpenBao is down while a run keeps it stopped or sealed.
 // After Ctrl-C, Pulumi's command plugin kills the step without a signal that it could handle, and Pulumi prints what the
 // step had logged until then. So the notice is logged when the outage begins, and withdrawn when it ends.
-import { at } from "../cluster/fields";
-import { isEntryOf } from "../cluster/journal";
-import { docsPath, own, kubectl } from "../config/commands";
-import type { StepContext } from "./step";
-import type { EveryStep } from "../cluster/stepFacts";
-import type { Remedy } from "../config/remedy";
-import { linkWatch } from "../cluster/link/linkWatch";
-import { phaseOf, STOP_STEPS, UNSEAL_STEPS } from "./phase";
-import { sealStatusIfUp } from "../openbao/openBaoStatus";
-import { isRollbackStep } from "../cluster/stepIds";
+import { at } from "../cluster/fields.ts";
+import { isEntryOf } from "../cluster/journal.ts";
+import { docsPath, own, kubectl } from "../config/commands.ts";
+import type { StepContext } from "./step.ts";
+import type { EveryStep } from "../cluster/stepFacts.ts";
+import type { Remedy } from "../config/remedy.ts";
+import { linkWatch } from "../cluster/link/linkWatch.ts";
+import { phaseOf, STOP_STEPS, UNSEAL_STEPS } from "./phase.ts";
+import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
+import { isRollbackStep } from "../cluster/stepIds.ts";
 
 export const OUTAGE_BEGINS = "OpenBao is DOWN until this run has started and unsealed it again.";
 export const RESTART_BEGINS = "OpenBao is DOWN until its pod has restarted on Raft and is unsealed.";

@@ -1,10 +1,10 @@
-import type { StepRegistry } from "../cluster/stepFacts";
-import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
-import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod";
-import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
-import type { StepRecord, PlanStage } from "./stepRecord";
-import { usesDelivery } from "../config/deliveryConfig";
-import { lineOf } from "../cluster/stepIds";
+import type { StepRegistry } from "../cluster/stepFacts.ts";
+import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema.ts";
+import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod.ts";
+import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode.ts";
+import type { StepRecord, PlanStage } from "./stepRecord.ts";
+import { usesDelivery } from "../config/deliveryConfig.ts";
+import { lineOf } from "../cluster/stepIds.ts";
 
 /** One step in the table of all steps (the plan). The step runs after the step above it in its stage. */
 type Line<Id = string, File = string> = readonly [

@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 
 /**
  * Returns the journal entry of the newest snapshot of the new Raft store that was verified by a test restore.

@@ -1,6 +1,6 @@
-import type { QuotaWait } from "../openbao/quota/rateLimited";
-import type { StepContext } from "./step";
-import { assertNotAborted } from "./waitGuard";
+import type { QuotaWait } from "../openbao/quota/rateLimited.ts";
+import type { StepContext } from "./step.ts";
+import { assertNotAborted } from "./waitGuard.ts";
 
 const LOG_EVERY_MS = 60_000;
 

@@ -7,13 +7,13 @@ import {
   ONE_NODE_END,
   ROLLBACK_END,
   type JournalEntry,
-} from "../cluster/journal";
-import { at } from "../cluster/fields";
-import { isFollowerStep } from "../cluster/stepIds";
-import { docsPath, kubectl, own, setConfig, type Command } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
-import { rollbackState } from "./rollbackState";
-import { hasRun } from "./setAside";
+} from "../cluster/journal.ts";
+import { at } from "../cluster/fields.ts";
+import { isFollowerStep } from "../cluster/stepIds.ts";
+import { docsPath, kubectl, own, setConfig, type Command } from "../config/commands.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { rollbackState } from "./rollbackState.ts";
+import { hasRun } from "./setAside.ts";
 
 const FOLDER = ".openbao-raft-migration";
 const PAGE = "rollback.md#copies-that-stay-behind";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { KubeClient } from "../cluster/kubeClient";
-import { describeExpiry, loginExpiry } from "../cluster/loginExpiry";
-import { Refused, type StepContext } from "./step";
+import type { KubeClient } from "../cluster/kubeClient.ts";
+import { describeExpiry, loginExpiry } from "../cluster/loginExpiry.ts";
+import { Refused, type StepContext } from "./step.ts";
 
 /** A login with less time left may not outlast even an ordinary outage. */
 const SHORTEST_MS = 120_000;

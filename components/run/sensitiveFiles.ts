@@ -4,14 +4,14 @@ import { existsSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join, resolve, sep } from "node:path";
 import { parse } from "yaml";
-import { textAt } from "../cluster/fields";
-import { ignoreFolder, ignoreInput, ignoreOutput, repositoryOf } from "../local/gitIgnore";
-import { MAX_CONFIG_BYTES } from "../config/configValue";
-import { readSmallFile } from "../local/textFile";
-import type { MigrationConfig } from "../config/configSchema";
-import { PASSPHRASE_FILE_VARIABLE } from "../config/savedPassphrase";
-import { fileHasCredential } from "../openbao/config/literalCredentials";
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { textAt } from "../cluster/fields.ts";
+import { ignoreFolder, ignoreInput, ignoreOutput, repositoryOf } from "../local/gitIgnore.ts";
+import { MAX_CONFIG_BYTES } from "../config/configValue.ts";
+import { readSmallFile } from "../local/textFile.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { PASSPHRASE_FILE_VARIABLE } from "../config/savedPassphrase.ts";
+import { fileHasCredential } from "../openbao/config/literalCredentials.ts";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 
 const FOLDERS = [".pulumi", ".pulumi-plans", ".pulumi-logs", ".pulumi-passphrases"];
 /** Matches backups that no config names, such as those that an earlier release's `snapshot` command saved. */

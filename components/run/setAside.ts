@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 
 /**
  * The message and hazard code for a full volume, as reported by rollbackAside.sh and wipeFresh.sh. Both move

@@ -1,16 +1,16 @@
-import type { Place } from "../config/commands";
-import type { Journal } from "../cluster/journal";
-import type { MigrationMethod } from "../config/migrationMethod";
-import type { Facts, EveryStep } from "../cluster/stepFacts";
-import type { UnsealKey } from "../openbao/keys/keySecret";
-import type { KubeClient, KubeReader } from "../cluster/kubeClient";
-import type { OwnedLease } from "../cluster/lease";
-import type { OpenBao } from "../openbao/openBaoClient";
-import { narrowInput, type InputField, type StepInput } from "./stepInput";
-import { partsOf, type Remedy, type RemedyPart } from "../config/remedy";
-import { pulumi as pulumiCommand, docsPath } from "../config/commands";
-import { PROGRESS, type MessageKind } from "./stepEvents";
-import type { Concealed } from "../openbao/keys/concealed";
+import type { Place } from "../config/commands.ts";
+import type { Journal } from "../cluster/journal.ts";
+import type { MigrationMethod } from "../config/migrationMethod.ts";
+import type { Facts, EveryStep } from "../cluster/stepFacts.ts";
+import type { UnsealKey } from "../openbao/keys/keySecret.ts";
+import type { KubeClient, KubeReader } from "../cluster/kubeClient.ts";
+import type { OwnedLease } from "../cluster/lease.ts";
+import type { OpenBao } from "../openbao/openBaoClient.ts";
+import { narrowInput, type InputField, type StepInput } from "./stepInput.ts";
+import { partsOf, type Remedy, type RemedyPart } from "../config/remedy.ts";
+import { pulumi as pulumiCommand, docsPath } from "../config/commands.ts";
+import { PROGRESS, type MessageKind } from "./stepEvents.ts";
+import type { Concealed } from "../openbao/keys/concealed.ts";
 
 export type { Facts };
 

@@ -4,7 +4,7 @@
 // sets STEP_EVENTS, and the step then writes each message a second time, as one line of JSON. The command builds its
 // screen from those lines alone, so the wording of a message has no effect on how it is displayed.
 import { z } from "zod";
-import { clean } from "../text/text";
+import { clean } from "../text/text.ts";
 
 /** The environment variable that turns the events on, with the value "1". Steps inherit it from Pulumi. */
 export const STEP_EVENTS = "OPENBAO_MIGRATION_EVENTS";

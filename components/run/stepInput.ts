@@ -2,18 +2,18 @@
 // gets a field of `DECLARABLE` only if its `reads` names that field, because Pulumi runs a finished step again whenever
 // its input changes.
 import { z } from "zod";
-import type { MigrationConfig } from "../config/configSchema";
-import { MIGRATION_METHODS, METHOD_NAMES, migrationMethod } from "../config/migrationMethod";
-import { reseedSchema, snapshotSchema } from "../config/carryConfig";
-import { DELIVERIES } from "../config/deliveryConfig";
-import { DEFAULT_UNSEAL_TIMEOUT_SECONDS, UNSEALS } from "../config/keyConfig";
-import { hardenSchema } from "../config/hardenConfig";
-import { jobResourcesSchema, trialSchema } from "../config/jobConfig";
-import { planParts } from "./evidence/planDigest";
-import { helmReleaseSchema, tlsSchema } from "../config/platformConfig";
-import { raftTiming } from "../config/raftClusterConfig";
-import { requestedRollbackMode, WRITE_KEEPING_MODES } from "../config/rollbackMode";
-import { docsPath } from "../config/commands";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { MIGRATION_METHODS, METHOD_NAMES, migrationMethod } from "../config/migrationMethod.ts";
+import { reseedSchema, snapshotSchema } from "../config/carryConfig.ts";
+import { DELIVERIES } from "../config/deliveryConfig.ts";
+import { DEFAULT_UNSEAL_TIMEOUT_SECONDS, UNSEALS } from "../config/keyConfig.ts";
+import { hardenSchema } from "../config/hardenConfig.ts";
+import { jobResourcesSchema, trialSchema } from "../config/jobConfig.ts";
+import { planParts } from "./evidence/planDigest.ts";
+import { helmReleaseSchema, tlsSchema } from "../config/platformConfig.ts";
+import { raftTiming } from "../config/raftClusterConfig.ts";
+import { requestedRollbackMode, WRITE_KEEPING_MODES } from "../config/rollbackMode.ts";
+import { docsPath } from "../config/commands.ts";
 
 /** The environment variable that contains a step's input, as JSON. The input contains no secret. */
 export const STEP_INPUT = "OPENBAO_MIGRATION_STEP";

@@ -1,8 +1,8 @@
 // Formats what a step writes to standard error.
-import { cutLines } from "../text/text";
-import { own, type Place } from "../config/commands";
-import { remedyLines, type Remedy } from "../config/remedy";
-import { escapeEventLines, formatEvents, type MessageKind } from "./stepEvents";
+import { cutLines } from "../text/text.ts";
+import { own, type Place } from "../config/commands.ts";
+import { remedyLines, type Remedy } from "../config/remedy.ts";
+import { escapeEventLines, formatEvents, type MessageKind } from "./stepEvents.ts";
 
 /** Environment variable with the name of the stack. A step uses it only in the commands that it prints. */
 export const STEP_STACK = "OPENBAO_MIGRATION_STACK";

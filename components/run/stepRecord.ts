@@ -1,5 +1,5 @@
-import type { Stage } from "../config/configSchema";
-import type { RollbackMode } from "../config/rollbackMode";
+import type { Stage } from "../config/configSchema.ts";
+import type { RollbackMode } from "../config/rollbackMode.ts";
 
 /** A stage of the config key `stage`, or `rollback` or `cleanup`, which have their own keys. */
 export type PlanStage = Stage | "cleanup" | "rollback";

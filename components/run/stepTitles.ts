@@ -1,7 +1,7 @@
 // What each step does, in the words that the screen shows. The journal, --json and --verbose use the step's id.
-import type { StepRegistry } from "../cluster/stepFacts";
-import { lineOf, ordinalOf } from "../cluster/stepIds";
-import { isPassedStep } from "./plan";
+import type { StepRegistry } from "../cluster/stepFacts.ts";
+import { lineOf, ordinalOf } from "../cluster/stepIds.ts";
+import { isPassedStep } from "./plan.ts";
 
 type PlannedStep = Exclude<
   keyof StepRegistry,

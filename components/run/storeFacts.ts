@@ -1,7 +1,7 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import type { AffectedMounts } from "../openbao/differences/differences";
-import { losesKeyOfBadRequest } from "../openbao/config/cacheSetting";
-import { largestFile } from "./entrySize";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import type { AffectedMounts } from "../openbao/differences/differences.ts";
+import { losesKeyOfBadRequest } from "../openbao/config/cacheSetting.ts";
+import { largestFile } from "./entrySize.ts";
 
 /** The facts about the content of the old store on which the Raft config depends. */
 export interface StoreFacts {

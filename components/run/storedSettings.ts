@@ -1,13 +1,13 @@
 // Stores the settings of a migration in a ConfigMap beside the journal, so that anybody can take the migration over.
 import { z } from "zod";
-import { OUR_LABELS } from "../cluster/fieldOwners";
-import { at } from "../cluster/fields";
-import type { KubeClient, KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { snapshotSchema } from "../config/carryConfig";
-import { configSchema, type MigrationConfig } from "../config/configSchema";
-import { sanitizeLengths } from "../config/configValue";
-import { configMapsPath } from "../cluster/paths";
+import { OUR_LABELS } from "../cluster/fieldOwners.ts";
+import { at } from "../cluster/fields.ts";
+import type { KubeClient, KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { snapshotSchema } from "../config/carryConfig.ts";
+import { configSchema, type MigrationConfig } from "../config/configSchema.ts";
+import { sanitizeLengths } from "../config/configValue.ts";
+import { configMapsPath } from "../cluster/paths.ts";
 
 export const SETTINGS_NAME = "openbao-raft-migration-settings";
 const DATA_KEY = "settings.json";

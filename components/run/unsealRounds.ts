@@ -1,10 +1,10 @@
 // The rounds in which key holders unseal a server during a migration. The briefing counts them, the requests to the key
 // holders are numbered by them, and step restart-nodes restarts the nodes that they name.
-import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
-import type { Facts } from "../cluster/stepFacts";
-import type { Stage } from "../config/configSchema";
-import type { MigrationMethod } from "../config/migrationMethod";
-import { isFollowerStep } from "../cluster/stepIds";
+import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal.ts";
+import type { Facts } from "../cluster/stepFacts.ts";
+import type { Stage } from "../config/configSchema.ts";
+import type { MigrationMethod } from "../config/migrationMethod.ts";
+import { isFollowerStep } from "../cluster/stepIds.ts";
 
 /** The settings that determine the rounds. */
 export interface RoundSettings {

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "timers/promises";
-import { KubeError, isTransient } from "../cluster/kubeTransport";
-import { OpenBaoUnreachable } from "../openbao/openBaoClient";
-import { UnexpectedReply } from "../openbao/openBaoStatus";
-import { startTimeLimit } from "../openbao/quota/rateLimited";
-import { assertNotAborted } from "./waitGuard";
-import { withRemedy, type Remedy, remedyOf, partsOf } from "../config/remedy";
+import { KubeError, isTransient } from "../cluster/kubeTransport.ts";
+import { OpenBaoUnreachable } from "../openbao/openBaoClient.ts";
+import { UnexpectedReply } from "../openbao/openBaoStatus.ts";
+import { startTimeLimit } from "../openbao/quota/rateLimited.ts";
+import { assertNotAborted } from "./waitGuard.ts";
+import { withRemedy, type Remedy, remedyOf, partsOf } from "../config/remedy.ts";
 
 /**
  * Calls `poll` until it returns a value. It is meant for state that cannot be watched, such as OpenBao's. If

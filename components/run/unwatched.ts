@@ -2,12 +2,12 @@
 // and not the command, because a signal from the command could arrive just after a step has stopped the server.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
-import { isDeadLocalProcess } from "../cluster/lease";
-import { sealStatusIfUp } from "../openbao/openBaoStatus";
-import { phaseOf } from "./phase";
-import { isPassedStep, followsStop } from "./plan";
-import { Refused, type StepContext } from "./step";
-import { withAbortableWaits } from "./waitGuard";
+import { isDeadLocalProcess } from "../cluster/lease.ts";
+import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
+import { phaseOf } from "./phase.ts";
+import { isPassedStep, followsStop } from "./plan.ts";
+import { Refused, type StepContext } from "./step.ts";
+import { withAbortableWaits } from "./waitGuard.ts";
 
 /**
  * The environment variable with the path of a file that names the command's process. The command removes the file

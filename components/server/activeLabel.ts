@@ -1,14 +1,14 @@
 // Once the Helm values select Raft, the chart routes its Ingress, its routes and the UI Service to the pod
 // that is labelled as active. A server on file storage never sets that label on itself, nor does a Raft node
 // without service registration, so this program sets it until that server is stopped.
-import type { PlannedWrite } from "../cluster/dryRun";
-import { KubeError } from "../cluster/kubeClient";
-import { podsPath } from "../cluster/paths";
-import { deliveryOf } from "../release/deliveryOf";
-import type { StepContext } from "../run/step";
-import { readServerState, type ServerState } from "./serverState";
-import { kubectl } from "../config/commands";
-import { ACTIVE_LABEL, activeService } from "../chart/objects";
+import type { PlannedWrite } from "../cluster/dryRun.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import type { StepContext } from "../run/step.ts";
+import { readServerState, type ServerState } from "./serverState.ts";
+import { kubectl } from "../config/commands.ts";
+import { ACTIVE_LABEL, activeService } from "../chart/objects.ts";
 
 /**
  * Returns the patch that sets the active label on the first server pod, or removes the label if `value` is

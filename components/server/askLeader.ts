@@ -1,8 +1,8 @@
-import { NotActive } from "../openbao/inventory/inventoryReader";
-import { OpenBaoUnreachable } from "../openbao/openBaoClient";
-import { isLeader } from "../openbao/openBaoStatus";
-import type { StepContext } from "../run/step";
-import { leaderAfterElection, noActiveNode } from "./leader";
+import { NotActive } from "../openbao/inventory/inventoryReader.ts";
+import { OpenBaoUnreachable } from "../openbao/openBaoClient.ts";
+import { isLeader } from "../openbao/openBaoStatus.ts";
+import type { StepContext } from "../run/step.ts";
+import { leaderAfterElection, noActiveNode } from "./leader.ts";
 
 /**
  * The maximum number of leaders from which one run tries to read. A cluster that changes its leader more often has

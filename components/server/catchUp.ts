@@ -3,11 +3,11 @@
 // arrived, it never starts again (see stuckFollowerLog.ts). A follower that lags behind also cannot win an
 // election. So the followers must have caught up before any node is restarted, and before the leader steps
 // down.
-import { appliedIndex, unexpected } from "../openbao/openBaoStatus";
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
-import { untilServer } from "./crashLog";
-import { currentLeader } from "./leader";
+import { appliedIndex, unexpected } from "../openbao/openBaoStatus.ts";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { untilServer } from "./crashLog.ts";
+import { currentLeader } from "./leader.ts";
 
 /**
  * Waits until each of `pods` has applied the Raft index that the leader had applied when the wait began. Clients keep

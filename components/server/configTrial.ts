@@ -1,20 +1,20 @@
 // Prepares the files with which jobs/tryConfig.sh lets OpenBao judge a server config, and reads its verdict.
 import type { V1PodSpec } from "@kubernetes/client-node";
-import { at } from "../cluster/fields";
-import { serverContainer } from "../cluster/serverContainer";
-import { clean } from "../text/text";
-import { docsPath, rollback } from "../config/commands";
-import type { JobResult } from "../jobs/jobResult";
-import { parsedConfig } from "../openbao/config/configBlocks";
-import { locateInVolume, readAdditionalConfig } from "../openbao/config/configFiles";
-import { ServerConfigError } from "../openbao/config/hclTokens";
-import { dryStartConfig } from "../openbao/config/loopbackConfig";
-import { mergedConfig } from "../openbao/config/mergedConfig";
-import { Digester } from "../openbao/inventory/digester";
-import { inventoryKey } from "../openbao/inventory/inventoryStore";
-import { deliveryInfo } from "../release/deliveryInfo";
-import { Refused, type StepContext } from "../run/step";
-import { readStatefulSet } from "./serverPods";
+import { at } from "../cluster/fields.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { clean } from "../text/text.ts";
+import { docsPath, rollback } from "../config/commands.ts";
+import type { JobResult } from "../jobs/jobResult.ts";
+import { parsedConfig } from "../openbao/config/configBlocks.ts";
+import { locateInVolume, readAdditionalConfig } from "../openbao/config/configFiles.ts";
+import { ServerConfigError } from "../openbao/config/hclTokens.ts";
+import { dryStartConfig } from "../openbao/config/loopbackConfig.ts";
+import { mergedConfig } from "../openbao/config/mergedConfig.ts";
+import { Digester } from "../openbao/inventory/digester.ts";
+import { inventoryKey } from "../openbao/inventory/inventoryStore.ts";
+import { deliveryInfo } from "../release/deliveryInfo.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { readStatefulSet } from "./serverPods.ts";
 
 /** The Job's exit code if OpenBao does not accept the config. */
 const CONFIG_REFUSED = 25;

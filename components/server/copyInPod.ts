@@ -1,27 +1,27 @@
 // Adds the init container that copies the data to Raft to the server's pod template, and removes it again. With
 // the update strategy OnDelete, neither change restarts a pod.
 import type { V1Affinity, V1PodTemplateSpec, V1StatefulSet } from "@kubernetes/client-node";
-import { CHART_REVISION, hasCopyContainer, withoutCopyContainer } from "../cluster/copyContainer";
-import { dryRun } from "../cluster/dryRun";
-import { isTransient, KubeError, removeIfExists, type KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths";
-import { clean } from "../text/text";
-import { CONFIG_FOLDER, SCRIPTS_SECRET, templateWithCopy } from "../jobs/copyTemplate";
-import { readJobScripts } from "../jobs/jobFiles";
-import { removeOwnJob, type JobSettings, type NodeJob } from "../jobs/nodeJob";
-import { withJobResources } from "../jobs/start/podResources";
-import { withImageUser } from "../jobs/podSecurity";
-import type { Facts, StepContext } from "../run/step";
-import { until } from "../run/until";
-import { nextPodDryRun } from "./nextPod";
-import { renderedText } from "./renderedConfig";
-import type { ServerState } from "./serverState";
-import { readStatefulSet } from "./serverPods";
-import { removeHolderPod } from "./volumeHolder";
-import { CONFIG_KEY } from "../chart/objects";
-import { VALUES } from "../chart/values";
-import { ownSecret } from "../cluster/ownSecret";
+import { CHART_REVISION, hasCopyContainer, withoutCopyContainer } from "../cluster/copyContainer.ts";
+import { dryRun } from "../cluster/dryRun.ts";
+import { isTransient, KubeError, removeIfExists, type KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths.ts";
+import { clean } from "../text/text.ts";
+import { CONFIG_FOLDER, SCRIPTS_SECRET, templateWithCopy } from "../jobs/copyTemplate.ts";
+import { readJobScripts } from "../jobs/jobFiles.ts";
+import { removeOwnJob, type JobSettings, type NodeJob } from "../jobs/nodeJob.ts";
+import { withJobResources } from "../jobs/start/podResources.ts";
+import { withImageUser } from "../jobs/podSecurity.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { nextPodDryRun } from "./nextPod.ts";
+import { renderedText } from "./renderedConfig.ts";
+import type { ServerState } from "./serverState.ts";
+import { readStatefulSet } from "./serverPods.ts";
+import { removeHolderPod } from "./volumeHolder.ts";
+import { CONFIG_KEY } from "../chart/objects.ts";
+import { VALUES } from "../chart/values.ts";
+import { ownSecret } from "../cluster/ownSecret.ts";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 

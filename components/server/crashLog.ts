@@ -1,11 +1,11 @@
-import { KubeError } from "../cluster/kubeClient";
-import { hasServerName } from "../cluster/podOwner";
-import { describeWarnings, redactLine } from "../jobs/start/podWarnings";
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
-import { READ_LINES, readPodTrouble, type PodTrouble } from "./podTrouble";
-import { readServerLog } from "./serverPods";
-import { watchingSetup } from "./watchSetup";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { hasServerName } from "../cluster/podOwner.ts";
+import { describeWarnings, redactLine } from "../jobs/start/podWarnings.ts";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { READ_LINES, readPodTrouble, type PodTrouble } from "./podTrouble.ts";
+import { readServerLog } from "./serverPods.ts";
+import { watchingSetup } from "./watchSetup.ts";
 
 /** How often to check, during a wait, whether the awaited server pod has a problem. */
 const POLL_MS = 20_000;

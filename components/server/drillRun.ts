@@ -2,18 +2,18 @@
 // (jobs/drill.sh) starts an isolated test server several times. Start N uses the config start-N.hcl, and logs
 // "@start N". At start 1 the server is empty and receives the snapshot. At start 2 it is unsealed with the
 // user's seal. Start 3 happens only if another image is tested.
-import { isEntryOf } from "../cluster/journal";
-import { drillJob } from "../jobs/stepJobs";
-import { drillConfigs } from "../openbao/config/loopbackConfig";
-import { unsealMethodOf } from "../openbao/keys/unsealMethod";
-import type { OpenBao } from "../openbao/openBaoClient";
-import { UnexpectedReply } from "../openbao/openBaoStatus";
-import { isolatedSnapshot } from "../openbao/snapshot/isolatedSnapshot";
-import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer";
-import { Refused, type StepContext } from "../run/step";
-import { unsealTestServer } from "./testServerPod";
-import { isPodReady } from "./endpoints";
-import { waitForSealStatus } from "./serverWaits";
+import { isEntryOf } from "../cluster/journal.ts";
+import { drillJob } from "../jobs/stepJobs.ts";
+import { drillConfigs } from "../openbao/config/loopbackConfig.ts";
+import { unsealMethodOf } from "../openbao/keys/unsealMethod.ts";
+import type { OpenBao } from "../openbao/openBaoClient.ts";
+import { UnexpectedReply } from "../openbao/openBaoStatus.ts";
+import { isolatedSnapshot } from "../openbao/snapshot/isolatedSnapshot.ts";
+import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { unsealTestServer } from "./testServerPod.ts";
+import { isPodReady } from "./endpoints.ts";
+import { waitForSealStatus } from "./serverWaits.ts";
 import {
   sealTestServer,
   initEmptyServer,
@@ -22,9 +22,9 @@ import {
   type TestServerRun,
   type RunningTestServer,
   type TestPodContent,
-} from "./testServer";
-import { keyPlace, addRightKey } from "../openbao/keys/keySource";
-import { findPod } from "./serverPods";
+} from "./testServer.ts";
+import { keyPlace, addRightKey } from "../openbao/keys/keySource.ts";
+import { findPod } from "./serverPods.ts";
 
 /** How long to wait for a restore to take effect after the server has responded to it with an error. */
 const RESTORE_GRACE_SECONDS = 30;

@@ -1,13 +1,13 @@
 // Detects repeated Raft elections in the servers' logs. A leader that cannot reach a majority within its
 // leader lease (0.5 s times performance_multiplier) steps down. On servers that lack CPU this repeats,
 // because each new leader first has to load all mounts and leases.
-import { amount } from "../text/text";
-import { docsPath } from "../config/commands";
-import { SERVER_DEFAULT_MULTIPLIER } from "../config/raftClusterConfig";
-import type { Remedy } from "../config/remedy";
-import { field, type ServerConfig } from "../openbao/config/configBlocks";
-import { storageBlock } from "../openbao/config/serverConfig";
-import { VALUES } from "../chart/values";
+import { amount } from "../text/text.ts";
+import { docsPath } from "../config/commands.ts";
+import { SERVER_DEFAULT_MULTIPLIER } from "../config/raftClusterConfig.ts";
+import type { Remedy } from "../config/remedy.ts";
+import { field, type ServerConfig } from "../openbao/config/configBlocks.ts";
+import { storageBlock } from "../openbao/config/serverConfig.ts";
+import { VALUES } from "../chart/values.ts";
 
 /** How many seconds of each server's log to read when looking for repeated elections. */
 export const ELECTION_LOG_SECONDS = 600;

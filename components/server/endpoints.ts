@@ -1,14 +1,14 @@
 // Reads where the chart's Services send clients.
 import type { V1EndpointSlice, V1Pod, V1Service } from "@kubernetes/client-node";
-import type { KubeObject } from "../cluster/kubeObject";
-import type { StepContext } from "../run/step";
-import { KubeError } from "../cluster/kubeClient";
-import { failsStandby } from "../cluster/readinessProbe";
-import { serverContainer } from "../cluster/serverContainer";
-import { until } from "../run/until";
-import { serverPods } from "./serverPods";
-import type { Storage } from "../cluster/stepFacts";
-import { activeService } from "../chart/objects";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { StepContext } from "../run/step.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { failsStandby } from "../cluster/readinessProbe.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { until } from "../run/until.ts";
+import { serverPods } from "./serverPods.ts";
+import type { Storage } from "../cluster/stepFacts.ts";
+import { activeService } from "../chart/objects.ts";
 
 /** How long the end of an outage waits for the Services. A lower podTimeoutSeconds shortens this time. */
 const ROUTING_SECONDS = 120;

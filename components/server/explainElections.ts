@@ -1,18 +1,18 @@
-import { KubeError } from "../cluster/kubeClient";
-import { podsPath } from "../cluster/paths";
-import { serverContainer } from "../cluster/serverContainer";
-import { partsOf, remedyOf, withRemedy } from "../config/remedy";
-import { Refused, type ServerAccess, type StepContext } from "../run/step";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { partsOf, remedyOf, withRemedy } from "../config/remedy.ts";
+import { Refused, type ServerAccess, type StepContext } from "../run/step.ts";
 import {
   ELECTION_LOG_SECONDS,
   configuredMultiplier,
   repeatedElections,
   type ElectionFacts,
-} from "./elections";
-import { currentLeader } from "./leader";
-import { serverConfig } from "./renderedConfig";
-import { serverPods } from "./serverPods";
-import { readFailedSetups } from "./watchSetup";
+} from "./elections.ts";
+import { currentLeader } from "./leader.ts";
+import { serverConfig } from "./renderedConfig.ts";
+import { serverPods } from "./serverPods.ts";
+import { readFailedSetups } from "./watchSetup.ts";
 
 /** The codes of the refusals that a missing or changing leader leads to. */
 const LEADER_HAZARDS = ["F70", "I28", "I33", "I35"];

@@ -2,10 +2,10 @@
 // and the audit devices. After a failure, a server on Raft stays unsealed, gives up the leadership, and tries again
 // whenever it is elected. A server on file storage seals itself again.
 import { posix } from "node:path";
-import { docsPath, kubectl, own } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import { redactLine } from "../jobs/start/podWarnings";
-import { logEntries } from "./logEntries";
+import { docsPath, kubectl, own } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { redactLine } from "../jobs/start/podWarnings.ts";
+import { logEntries } from "./logEntries.ts";
 
 /** A server on Raft repeats a failed setup within this time, so an older line describes no present fault. */
 export const SETUP_LOG_SECONDS = 30;

@@ -2,10 +2,10 @@
 // It reads only command lines, so a match does not prove that the file will exist.
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { serverContainer } from "../cluster/serverContainer";
-import { placeOf, type PathPlace } from "../jobs/pathPlace";
-import { helperContainers } from "../jobs/trialContainers";
-import type { MissingFile } from "./missingFileRemedy";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { placeOf, type PathPlace } from "../jobs/pathPlace.ts";
+import { helperContainers } from "../jobs/trialContainers.ts";
+import type { MissingFile } from "./missingFileRemedy.ts";
 
 const CREATES_FOLDERS = /\bmkdir\b/;
 const CREATES_LOGS = /\btouch\b/;

@@ -1,7 +1,7 @@
 // Checks the address under which Raft knows the first server. Reading it needs a token.
-import { isAt, peerOf, raftPeers, type RaftPeer } from "../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../run/step";
-import { headlessService } from "../chart/objects";
+import { isAt, peerOf, raftPeers, type RaftPeer } from "../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { headlessService } from "../chart/objects.ts";
 
 /**
  * Returns the Raft peers.

@@ -3,15 +3,15 @@
 // the pod's object: the server would keep running on its volume. The Roles do not allow a command in a pod,
 // so a user who has only them is shown the command.
 import type { V1Pod } from "@kubernetes/client-node";
-import { nameOf } from "../cluster/fields";
-import { KubeError } from "../cluster/kubeClient";
-import { podsPath } from "../cluster/paths";
-import { runInContainer } from "../cluster/podCommand";
-import { unfinishedHooks } from "../cluster/postStartHook";
-import { kubectl } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import type { StepContext } from "../run/step";
-import { findPod, type ServerPod } from "./serverPods";
+import { nameOf } from "../cluster/fields.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { runInContainer } from "../cluster/podCommand.ts";
+import { unfinishedHooks } from "../cluster/postStartHook.ts";
+import { kubectl } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import type { StepContext } from "../run/step.ts";
+import { findPod, type ServerPod } from "./serverPods.ts";
 
 /**
  * Stops the container, as the kubelet would have. It signals the main process, and kills the processes whose parent is

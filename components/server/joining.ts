@@ -1,18 +1,18 @@
-import { runsOwnCode } from "../cluster/serverContainer";
-import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
-import { unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
-import { Refused, type StepContext } from "../run/step";
-import { untilServer, quoteLogOnTimeout } from "./crashLog";
-import { isUnsealedByHook } from "./unseal/doubleUnseal";
-import { readUnsealMethod, ensureUnsealed } from "./unseal/unseal";
-import { JOINING_SECONDS } from "./unseal/giveKey";
-import { NO_ANSWER_WITH_AUTO_UNSEAL } from "./serverWaits";
-import { assertNotStuck, explainingStuck } from "./stuckFollower";
-import { kubectl } from "../config/commands";
-import { adviseOnTimeout } from "../run/until";
-import type { Remedy } from "../config/remedy";
-import { keyPlace, addRightKey } from "../openbao/keys/keySource";
-import { findPod } from "./serverPods";
+import { runsOwnCode } from "../cluster/serverContainer.ts";
+import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus.ts";
+import { unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { untilServer, quoteLogOnTimeout } from "./crashLog.ts";
+import { isUnsealedByHook } from "./unseal/doubleUnseal.ts";
+import { readUnsealMethod, ensureUnsealed } from "./unseal/unseal.ts";
+import { JOINING_SECONDS } from "./unseal/giveKey.ts";
+import { NO_ANSWER_WITH_AUTO_UNSEAL } from "./serverWaits.ts";
+import { assertNotStuck, explainingStuck } from "./stuckFollower.ts";
+import { kubectl } from "../config/commands.ts";
+import { adviseOnTimeout } from "../run/until.ts";
+import type { Remedy } from "../config/remedy.ts";
+import { keyPlace, addRightKey } from "../openbao/keys/keySource.ts";
+import { findPod } from "./serverPods.ts";
 
 const NO_ANSWER = "no answer";
 

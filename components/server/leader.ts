@@ -1,12 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { OpenBaoUnreachable } from "../openbao/openBaoClient";
-import { isLeader } from "../openbao/openBaoStatus";
-import { startTimeLimit } from "../openbao/quota/rateLimited";
-import { Refused, type StepContext } from "../run/step";
-import { podNames } from "./serverState";
-import { podUids, readStatefulSet } from "./serverPods";
-import { baoInPod } from "../openbao/tlsOptions";
-import { withRemedy } from "../config/remedy";
+import { OpenBaoUnreachable } from "../openbao/openBaoClient.ts";
+import { isLeader } from "../openbao/openBaoStatus.ts";
+import { startTimeLimit } from "../openbao/quota/rateLimited.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { podNames } from "./serverState.ts";
+import { podUids, readStatefulSet } from "./serverPods.ts";
+import { baoInPod } from "../openbao/tlsOptions.ts";
+import { withRemedy } from "../config/remedy.ts";
 
 /** How long to wait for a Raft election before reporting that there is no active node. */
 const ELECTION_SECONDS = 30;

@@ -1,17 +1,17 @@
 // Keeps the program from destroying what a Raft leader has only in its memory: a transit key, or the salt of a KV v2
 // mount. podControl.ts and stepDown.ts call this before they stop the leader or make it step down.
-import { docsPath } from "../config/commands";
-import { describeMounts, DIFFERENCES_PAGE, sampleOf } from "../openbao/differences/differences";
-import { findUnsaltedMounts } from "../openbao/differences/kvSalt";
+import { docsPath } from "../config/commands.ts";
+import { describeMounts, DIFFERENCES_PAGE, sampleOf } from "../openbao/differences/differences.ts";
+import { findUnsaltedMounts } from "../openbao/differences/kvSalt.ts";
 import {
   describeCachedKeys,
   findCachingMounts,
   STORE_KEYS_FIRST,
   storeListedKeys,
-} from "../openbao/differences/unstoredKeys";
-import { isLeader, sealStatus } from "../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../run/step";
-import { TRANSIT_CACHE_CHECK, UNUSED_KV_CHECK } from "../run/stepInput";
+} from "../openbao/differences/unstoredKeys.ts";
+import { isLeader, sealStatus } from "../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { TRANSIT_CACHE_CHECK, UNUSED_KV_CHECK } from "../run/stepInput.ts";
 
 const STORE_AND_WAIVE = [
   ...STORE_KEYS_FIRST,

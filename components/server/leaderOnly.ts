@@ -2,16 +2,16 @@
 // Service NAME-active. A step-down and the restarts before it always need that (see stepDown.ts). Adding a server
 // needs it only if the Service would route to a sealed one.
 import type { V1Service } from "@kubernetes/client-node";
-import { disowningPatch } from "../cluster/fieldOwners";
-import { KubeError } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { deliveryOf } from "../release/deliveryOf";
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
-import { isUnconfirmed, listEndpointSlices, listServices, podsBehind, servicesPath } from "./endpoints";
-import { readinessRejectsSealed } from "../cluster/readinessProbe";
-import { serverPods } from "./serverPods";
-import { ACTIVE_LABEL, activeService } from "../chart/objects";
+import { disowningPatch } from "../cluster/fieldOwners.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { isUnconfirmed, listEndpointSlices, listServices, podsBehind, servicesPath } from "./endpoints.ts";
+import { readinessRejectsSealed } from "../cluster/readinessProbe.ts";
+import { serverPods } from "./serverPods.ts";
+import { ACTIVE_LABEL, activeService } from "../chart/objects.ts";
 
 /**
  * The annotation which records that this program, and not the Service's owner, added the active label to the

@@ -3,14 +3,14 @@
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { helmValues, keepRest, VALUES } from "../chart/values";
-import { serverContainer } from "../cluster/serverContainer";
-import { kubectl } from "../config/commands";
-import { snippetOf, type RemedyPart } from "../config/remedy";
-import { placeOf } from "../jobs/pathPlace";
-import { deliveryInfo } from "../release/deliveryInfo";
-import { ownValues, type ReleaseName } from "../release/release";
-import { toYaml } from "../text/toYaml";
+import { helmValues, keepRest, VALUES } from "../chart/values.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { kubectl } from "../config/commands.ts";
+import { snippetOf, type RemedyPart } from "../config/remedy.ts";
+import { placeOf } from "../jobs/pathPlace.ts";
+import { deliveryInfo } from "../release/deliveryInfo.ts";
+import { ownValues, type ReleaseName } from "../release/release.ts";
+import { toYaml } from "../text/toYaml.ts";
 
 /** A file that a new pod lacks. */
 export interface MissingFile {

@@ -1,11 +1,11 @@
 // Checks with a dry run that the server pod can be recreated, before the server is stopped. A running pod
 // does not prove that, because an admission policy may have been added since it started.
 import type { V1Pod, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
-import { dryRun, exceedsQuota, type DryRun } from "../cluster/dryRun";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { Refused, type StepContext } from "../run/step";
-import { refuseStrayPods } from "./serverPods";
+import { dryRun, exceedsQuota, type DryRun } from "../cluster/dryRun.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { refuseStrayPods } from "./serverPods.ts";
 
 export const NEXT_POD_REMEDY =
   "If the API server misses an object, such as a ServiceAccount or a PriorityClass, create it again. Otherwise change the Helm values so that the pod meets the admission rule that the API server names, and apply the values. Or exempt the server from that rule. Do not delete the running pod before the preview passes.";

@@ -1,8 +1,8 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { podUse } from "../cluster/claimUse";
-import type { KubeObject } from "../cluster/kubeObject";
-import type { Refusal, StepContext } from "../run/step";
-import { podsPath } from "../cluster/paths";
+import { podUse } from "../cluster/claimUse.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { Refusal, StepContext } from "../run/step.ts";
+import { podsPath } from "../cluster/paths.ts";
 
 /**
  * Returns a refusal if a pod other than the server can write to the data volume of openbao-0, such as a

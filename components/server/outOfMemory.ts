@@ -1,9 +1,9 @@
 import type { V1ContainerStatus } from "@kubernetes/client-node";
-import { serverContainer } from "../cluster/serverContainer";
-import type { StepContext } from "../run/step";
-import { withRemedy } from "../config/remedy";
-import { findPod } from "./serverPods";
-import { VALUES } from "../chart/values";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import type { StepContext } from "../run/step.ts";
+import { withRemedy } from "../config/remedy.ts";
+import { findPod } from "./serverPods.ts";
+import { VALUES } from "../chart/values.ts";
 
 /** The message that a step logs before it reruns a Job that ran out of memory. */
 export const AGAIN_ON_DISK =

@@ -1,9 +1,9 @@
-import { revisionOf } from "../cluster/copyContainer";
-import type { KubeObject } from "../cluster/kubeObject";
-import { creationTime } from "../cluster/readWorkload";
-import type { ServerAccess } from "../run/step";
-import { serverPods, readStatefulSet } from "./serverPods";
-import { configMapName } from "../chart/objects";
+import { revisionOf } from "../cluster/copyContainer.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { creationTime } from "../cluster/readWorkload.ts";
+import type { ServerAccess } from "../run/step.ts";
+import { serverPods, readStatefulSet } from "./serverPods.ts";
+import { configMapName } from "../chart/objects.ts";
 
 /**
  * Returns the server pods that would start with other settings if they were restarted: those of an older revision of the

@@ -1,17 +1,17 @@
 // Deletes the servers' pods and scales their StatefulSet. SECURITY.md lists the files that may import this one.
 // A working server is stopped only after its next pod has been proven, and its memory has been protected.
 // Each function without that proof says why.
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
-import { podsPath, statefulSetsPath } from "../cluster/paths";
-import { serverContainer } from "../cluster/serverContainer";
-import type { StepContext } from "../run/step";
-import { endHangingHooks } from "./hangingHook";
-import { protectLeaderMemory } from "./leaderMemory";
-import { findPod, readStatefulSet, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
-import { podNames } from "./serverState";
-import { holdVolumes } from "./volumeHolder";
-import { proveSoleSuccessor, proveSuccessors } from "./successor/prove";
-import type { NextPodFields } from "../run/stepInput";
+import { KubeError, type KubeClient } from "../cluster/kubeClient.ts";
+import { podsPath, statefulSetsPath } from "../cluster/paths.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import type { StepContext } from "../run/step.ts";
+import { endHangingHooks } from "./hangingHook.ts";
+import { protectLeaderMemory } from "./leaderMemory.ts";
+import { findPod, readStatefulSet, serverPods, waitUntilGone, type ServerPod } from "./serverPods.ts";
+import { podNames } from "./serverState.ts";
+import { holdVolumes } from "./volumeHolder.ts";
+import { proveSoleSuccessor, proveSuccessors } from "./successor/prove.ts";
+import type { NextPodFields } from "../run/stepInput.ts";
 
 /** Runs after the proof, directly before the server is stopped. */
 type BeforeStop = () => void | Promise<void>;

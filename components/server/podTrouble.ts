@@ -1,18 +1,18 @@
 // Collects what Kubernetes knows about a failing server pod: its events, the containers that have exited, and
 // the server's log.
 import type { V1ContainerStatus, V1Pod } from "@kubernetes/client-node";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import type { Query } from "../cluster/kubeTransport";
-import { podsPath } from "../cluster/paths";
-import { serverContainer } from "../cluster/serverContainer";
-import { clean } from "../text/text";
-import { docsPath } from "../config/commands";
-import { FENCE_TEXT } from "../jobs/stepJobs";
-import { readPodWarnings, redactLine, type PodWarnings } from "../jobs/start/podWarnings";
-import { failedSetupIn, SETUP_LOG_LINES, SETUP_LOG_SECONDS, type FailedSetup } from "./failedSetup";
-import { logShowsStuckFollower } from "./stuckFollowerLog";
-import { VALUES } from "../chart/values";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import type { Query } from "../cluster/kubeTransport.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { clean } from "../text/text.ts";
+import { docsPath } from "../config/commands.ts";
+import { FENCE_TEXT } from "../jobs/stepJobs.ts";
+import { readPodWarnings, redactLine, type PodWarnings } from "../jobs/start/podWarnings.ts";
+import { failedSetupIn, SETUP_LOG_LINES, SETUP_LOG_SECONDS, type FailedSetup } from "./failedSetup.ts";
+import { logShowsStuckFollower } from "./stuckFollowerLog.ts";
+import { VALUES } from "../chart/values.ts";
 
 /** The remedy for a postStart hook that waits until the server is unsealed. */
 export const END_THE_HOOK = `A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Correct ${VALUES.postStart}, or the script that it runs, so that the hook ends with "exit 0" after a few attempts, even if the server is still sealed.`;

@@ -1,14 +1,14 @@
 import type { V1ConfigMap } from "@kubernetes/client-node";
-import type { KubeObject } from "../cluster/kubeObject";
-import { parsedConfig, type ServerConfig } from "../openbao/config/configBlocks";
-import { readAdditionalConfig } from "../openbao/config/configFiles";
-import { hasStorage, mergedConfig } from "../openbao/config/mergedConfig";
-import { withPodNameInAudit } from "../openbao/config/chartPlaceholders";
-import { sourceStorage } from "../openbao/config/serverConfig";
-import type { ServerAccess, StepContext } from "../run/step";
-import { readStatefulSet } from "./serverPods";
-import { ServerConfigError } from "../openbao/config/hclTokens";
-import { CONFIG_KEY, configMapName } from "../chart/objects";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { parsedConfig, type ServerConfig } from "../openbao/config/configBlocks.ts";
+import { readAdditionalConfig } from "../openbao/config/configFiles.ts";
+import { hasStorage, mergedConfig } from "../openbao/config/mergedConfig.ts";
+import { withPodNameInAudit } from "../openbao/config/chartPlaceholders.ts";
+import { sourceStorage } from "../openbao/config/serverConfig.ts";
+import type { ServerAccess, StepContext } from "../run/step.ts";
+import { readStatefulSet } from "./serverPods.ts";
+import { ServerConfigError } from "../openbao/config/hclTokens.ts";
+import { CONFIG_KEY, configMapName } from "../chart/objects.ts";
 
 /**
  * Returns true if the server config that the chart has rendered selects Raft storage. If the chart's config

@@ -1,24 +1,24 @@
 // Performs a rolling restart of the Raft nodes: one at a time, the leader last, and only while all other
 // nodes are healthy. Clients notice at most a leader election. With a single node the restart is an outage,
 // and its duration is measured.
-import { health, raftPeers } from "../openbao/openBaoStatus";
-import { logProgress, Refused, type Facts, type StepContext } from "../run/step";
-import { until } from "../run/until";
-import { refuseUnwatchedOutage } from "../run/unwatched";
-import { untilCaughtUp } from "./catchUp";
-import { stepDown } from "./stepDown";
-import { joinPod } from "./joining";
-import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
-import { protectLeaderMemory } from "./leaderMemory";
-import { withLeaderOnly } from "./leaderOnly";
-import { serverPods, podUids } from "./serverPods";
-import { leaderPod, requireLeader } from "./leader";
-import { waitUntilActive, waitForPod, waitForRunning } from "./serverWaits";
-import { refuseFailedTakeover } from "./watchSetup";
-import { proveSuccessors } from "./successor/prove";
-import { kubectl } from "../config/commands";
-import { endBackOff, replacePod } from "./podControl";
-import type { NextPodFields } from "../run/stepInput";
+import { health, raftPeers } from "../openbao/openBaoStatus.ts";
+import { logProgress, Refused, type Facts, type StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { refuseUnwatchedOutage } from "../run/unwatched.ts";
+import { untilCaughtUp } from "./catchUp.ts";
+import { stepDown } from "./stepDown.ts";
+import { joinPod } from "./joining.ts";
+import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints.ts";
+import { protectLeaderMemory } from "./leaderMemory.ts";
+import { withLeaderOnly } from "./leaderOnly.ts";
+import { serverPods, podUids } from "./serverPods.ts";
+import { leaderPod, requireLeader } from "./leader.ts";
+import { waitUntilActive, waitForPod, waitForRunning } from "./serverWaits.ts";
+import { refuseFailedTakeover } from "./watchSetup.ts";
+import { proveSuccessors } from "./successor/prove.ts";
+import { kubectl } from "../config/commands.ts";
+import { endBackOff, replacePod } from "./podControl.ts";
+import type { NextPodFields } from "../run/stepInput.ts";
 
 /**
  * How long to wait for all nodes to be healthy voters. Autopilot needs ten seconds to consider a node stable

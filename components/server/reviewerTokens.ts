@@ -5,18 +5,18 @@
 // limits the token's length. A token that is bound to a pod also names that pod, which makes it more than 100 characters longer
 // than a long-lived one.
 import { posix } from "node:path";
-import { at, booleanAt, textsAt } from "../cluster/fields";
-import type { KubeReader } from "../cluster/kubeClient";
-import { runInContainer, type ContainerName } from "../cluster/podCommand";
-import { bao as baoCommand, docsPath, kubectl, pipe, sed } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import { ownVolumes } from "../openbao/config/volumePaths";
-import { DIFFERENCES_PAGE } from "../openbao/differences/differences";
-import type { Credential } from "../openbao/keys/concealed";
-import { encodePath, type OpenBao } from "../openbao/openBaoClient";
-import { unexpected } from "../openbao/openBaoStatus";
-import { listMounts } from "../openbao/passiveEngines";
-import { clean } from "../text/text";
+import { at, booleanAt, textsAt } from "../cluster/fields.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import { runInContainer, type ContainerName } from "../cluster/podCommand.ts";
+import { bao as baoCommand, docsPath, kubectl, pipe, sed } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { ownVolumes } from "../openbao/config/volumePaths.ts";
+import { DIFFERENCES_PAGE } from "../openbao/differences/differences.ts";
+import type { Credential } from "../openbao/keys/concealed.ts";
+import { encodePath, type OpenBao } from "../openbao/openBaoClient.ts";
+import { unexpected } from "../openbao/openBaoStatus.ts";
+import { listMounts } from "../openbao/passiveEngines.ts";
+import { clean } from "../text/text.ts";
 
 const POD_TOKEN = "/var/run/secrets/kubernetes.io/serviceaccount/token";
 /** Prints the sizes of two files, and nothing of their content. */

@@ -1,26 +1,26 @@
-import { migrateConfigs } from "../jobs/migrateConfigs";
-import { fitsMemory, trialBackJob } from "../jobs/stepJobs";
-import { blankConfig, trialConfig } from "../openbao/config/loopbackConfig";
-import type { Inventory } from "../openbao/inventory/entries";
-import { takeInventory, withoutSelfMade } from "../openbao/inventory/inventory";
-import { inventoryKey } from "../openbao/inventory/inventoryStore";
-import { joinMountTables } from "../openbao/mountTables";
-import type { OpenBao } from "../openbao/openBaoClient";
-import { sealStatusIfUp } from "../openbao/openBaoStatus";
-import { pipeSnapshot } from "../openbao/snapshot/snapshotTransfer";
-import type { Facts, StepContext } from "../run/step";
-import { until } from "../run/until";
+import { migrateConfigs } from "../jobs/migrateConfigs.ts";
+import { fitsMemory, trialBackJob } from "../jobs/stepJobs.ts";
+import { blankConfig, trialConfig } from "../openbao/config/loopbackConfig.ts";
+import type { Inventory } from "../openbao/inventory/entries.ts";
+import { takeInventory, withoutSelfMade } from "../openbao/inventory/inventory.ts";
+import { inventoryKey } from "../openbao/inventory/inventoryStore.ts";
+import { joinMountTables } from "../openbao/mountTables.ts";
+import type { OpenBao } from "../openbao/openBaoClient.ts";
+import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
+import { pipeSnapshot } from "../openbao/snapshot/snapshotTransfer.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
 import {
   initEmptyServer,
   planTestServerPod,
   runTestServer,
   type TestServerRun,
   type RunningTestServer,
-} from "./testServer";
-import { createStartHandler } from "./trialRun";
-import { readUnsealMethod } from "./unseal/unseal";
-import { windowFor } from "../openbao/inventory/readWindow";
-import { headlessService } from "../chart/objects";
+} from "./testServer.ts";
+import { createStartHandler } from "./trialRun.ts";
+import { readUnsealMethod } from "./unseal/unseal.ts";
+import { windowFor } from "../openbao/inventory/readWindow.ts";
+import { headlessService } from "../chart/objects.ts";
 
 /**
  * The max_entry_size of the temporary Raft store on which the rollback is tried. It is very large, because

@@ -1,16 +1,16 @@
 import type { V1Pod, V1StatefulSet, V1PersistentVolumeClaim } from "@kubernetes/client-node";
-import { isEntryOf } from "../cluster/journal";
-import type { KubeObject } from "../cluster/kubeObject";
-import { nodeView } from "../cluster/readWorkload";
-import { type ServerAccess, type StepContext, Refused } from "../run/step";
-import { podsPath, statefulSetsPath } from "../cluster/paths";
-import { until, adviseOnTimeout } from "../run/until";
-import { kubectl } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import { serverContainer } from "../cluster/serverContainer";
-import type { Query } from "../cluster/kubeTransport";
-import { hasServerName } from "../cluster/podOwner";
-import { nameOf } from "../cluster/fields";
+import { isEntryOf } from "../cluster/journal.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { nodeView } from "../cluster/readWorkload.ts";
+import { type ServerAccess, type StepContext, Refused } from "../run/step.ts";
+import { podsPath, statefulSetsPath } from "../cluster/paths.ts";
+import { until, adviseOnTimeout } from "../run/until.ts";
+import { kubectl } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import type { Query } from "../cluster/kubeTransport.ts";
+import { hasServerName } from "../cluster/podOwner.ts";
+import { nameOf } from "../cluster/fields.ts";
 
 export type ServerPod = V1Pod & KubeObject;
 

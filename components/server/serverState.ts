@@ -1,16 +1,16 @@
 // Reads the live state of the Helm release, its StatefulSet and openbao-0. A step decides from this state
 // whether its work is done, and never from Pulumi's state.
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeObject } from "../cluster/kubeObject";
-import { serverContainer } from "../cluster/serverContainer";
-import { settledStatus, type SealStatus } from "../openbao/openBaoStatus";
-import { readRelease } from "../release/releaseReader";
-import { isMigrated } from "../run/isMigrated";
-import type { StepContext } from "../run/step";
-import { wantsRaft, type Release } from "../release/release";
-import { kubectl } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import { findPod, isScheduled, readStatefulSet, type ServerPod } from "./serverPods";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { settledStatus, type SealStatus } from "../openbao/openBaoStatus.ts";
+import { readRelease } from "../release/releaseReader.ts";
+import { isMigrated } from "../run/isMigrated.ts";
+import type { StepContext } from "../run/step.ts";
+import { wantsRaft, type Release } from "../release/release.ts";
+import { kubectl } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { findPod, isScheduled, readStatefulSet, type ServerPod } from "./serverPods.ts";
 
 /** How long a busy server may fail to respond before it is treated as down. */
 export const BUSY_SECONDS = 60;

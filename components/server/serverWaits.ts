@@ -1,13 +1,13 @@
 // Waits for each phase of a server's start: its pod is scheduled, and it runs, responds, is unsealed and is
 // active.
-import { health, sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
-import { recordedUnsealMethod, type UnsealMethod } from "../openbao/keys/unsealMethod";
-import type { StepContext } from "../run/step";
-import { untilServer, withServerLog } from "./crashLog";
-import { podsPath } from "../cluster/paths";
-import { baoInPod } from "../openbao/tlsOptions";
-import { adviseOnTimeout } from "../run/until";
-import { isScheduled, isServerRunning, serverRestartCount, type ServerPod } from "./serverPods";
+import { health, sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus.ts";
+import { recordedUnsealMethod, type UnsealMethod } from "../openbao/keys/unsealMethod.ts";
+import type { StepContext } from "../run/step.ts";
+import { untilServer, withServerLog } from "./crashLog.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { baoInPod } from "../openbao/tlsOptions.ts";
+import { adviseOnTimeout } from "../run/until.ts";
+import { isScheduled, isServerRunning, serverRestartCount, type ServerPod } from "./serverPods.ts";
 
 /**
  * The status text for a server with auto-unseal that does not respond. If its packets to the KMS are dropped,

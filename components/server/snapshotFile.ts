@@ -1,17 +1,17 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import { keyFingerprint } from "../openbao/keys/proveKey";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import { keyFingerprint } from "../openbao/keys/proveKey.ts";
 import {
   assertFresh,
   readSnapshot,
   SnapshotProblem,
   type SnapshotFacts,
-} from "../openbao/snapshot/readSnapshot";
-import { assertKeyDecryptsSnapshot } from "../openbao/snapshot/snapshotKey";
-import { assertWritable } from "../openbao/snapshot/snapshotTransfer";
-import { Refused, type Facts, type StepContext } from "../run/step";
-import type { Concealed } from "../openbao/keys/concealed";
+} from "../openbao/snapshot/readSnapshot.ts";
+import { assertKeyDecryptsSnapshot } from "../openbao/snapshot/snapshotKey.ts";
+import { assertWritable } from "../openbao/snapshot/snapshotTransfer.ts";
+import { Refused, type Facts, type StepContext } from "../run/step.ts";
+import type { Concealed } from "../openbao/keys/concealed.ts";
 
 /**
  * Returns the absolute path of the snapshot file in the config. A relative path is resolved against the

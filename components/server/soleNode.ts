@@ -1,12 +1,12 @@
 // A single Raft node keeps running while its Helm values change, unless its pod has to change.
-import { configChecksumOf, restartsWithConfig } from "../cluster/restartMarkers";
-import { readSetNodeId } from "../release/values/raftLayer";
-import type { Facts, StepContext } from "../run/step";
-import type { NextPodFields } from "../run/stepInput";
-import { joinPod } from "./joining";
-import { restartAlone } from "./restartInTurn";
-import { findPod, readStatefulSet } from "./serverPods";
-import { waitForPod, waitUntilActive } from "./serverWaits";
+import { configChecksumOf, restartsWithConfig } from "../cluster/restartMarkers.ts";
+import { readSetNodeId } from "../release/values/raftLayer.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import type { NextPodFields } from "../run/stepInput.ts";
+import { joinPod } from "./joining.ts";
+import { restartAlone } from "./restartInTurn.ts";
+import { findPod, readStatefulSet } from "./serverPods.ts";
+import { waitForPod, waitUntilActive } from "./serverWaits.ts";
 
 /** Returns true if the chart would give the node its pod's name as an id, although Raft knows it under another one. */
 export async function losesNodeId({ kube, input, journal }: StepContext): Promise<boolean> {

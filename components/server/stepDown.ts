@@ -9,20 +9,20 @@
 //
 // Narrowing the Service does not move a connection that is already open. Only a restart of the standby does, so the
 // callers restart the standbys first where they can.
-import { mutatingOpenBao } from "../openbao/openBaoClient";
-import { sealStatusIfUp, unexpected } from "../openbao/openBaoStatus";
-import { logProgress, type StepContext } from "../run/step";
-import type { NextPodFields } from "../run/stepInput";
-import { until } from "../run/until";
-import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints";
-import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
-import { joinPod } from "./joining";
-import { leaderPod } from "./leader";
-import { protectLeaderMemory } from "./leaderMemory";
-import { replacePod } from "./podControl";
-import { findPod } from "./serverPods";
-import { waitForRunning } from "./serverWaits";
-import { watchingSetup } from "./watchSetup";
+import { mutatingOpenBao } from "../openbao/openBaoClient.ts";
+import { sealStatusIfUp, unexpected } from "../openbao/openBaoStatus.ts";
+import { logProgress, type StepContext } from "../run/step.ts";
+import type { NextPodFields } from "../run/stepInput.ts";
+import { until } from "../run/until.ts";
+import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints.ts";
+import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly.ts";
+import { joinPod } from "./joining.ts";
+import { leaderPod } from "./leader.ts";
+import { protectLeaderMemory } from "./leaderMemory.ts";
+import { replacePod } from "./podControl.ts";
+import { findPod } from "./serverPods.ts";
+import { waitForRunning } from "./serverWaits.ts";
+import { watchingSetup } from "./watchSetup.ts";
 
 const ELECTION_SECONDS = 60;
 const READY_SECONDS = 30;

@@ -1,10 +1,10 @@
 // A server that was a Raft node already may keep its store in a folder of the data volume. Every other store is at its root.
 import { posix } from "node:path";
-import { placeOf } from "../jobs/pathPlace";
-import { sourceStorage } from "../openbao/config/serverConfig";
-import type { StepContext } from "../run/step";
-import { serverConfig } from "./renderedConfig";
-import { readStatefulSet } from "./serverPods";
+import { placeOf } from "../jobs/pathPlace.ts";
+import { sourceStorage } from "../openbao/config/serverConfig.ts";
+import type { StepContext } from "../run/step.ts";
+import { serverConfig } from "./renderedConfig.ts";
+import { readStatefulSet } from "./serverPods.ts";
 
 /** Returns the variables with which a Job's script works in the folder of a server's Raft store. */
 export async function storeFolderEnv(ctx: StepContext, ordinal: number): Promise<Record<string, string>> {

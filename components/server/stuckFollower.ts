@@ -1,13 +1,13 @@
 // Reports a follower that hangs because it was restarted before it had received all data. stuckFollowerLog.ts
 // explains that state.
-import { KubeError } from "../cluster/kubeClient";
-import { bao, kubectl } from "../config/commands";
-import type { Remedy } from "../config/remedy";
-import { peerOf, raftPeers, sealStatusIfUp } from "../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../run/step";
-import { currentLeader } from "./leader";
-import { logShowsStuckFollower } from "./stuckFollowerLog";
-import { readServerLog } from "./serverPods";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { bao, kubectl } from "../config/commands.ts";
+import type { Remedy } from "../config/remedy.ts";
+import { peerOf, raftPeers, sealStatusIfUp } from "../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { currentLeader } from "./leader.ts";
+import { logShowsStuckFollower } from "./stuckFollowerLog.ts";
+import { readServerLog } from "./serverPods.ts";
 
 const LOG_BYTES = 1024 * 1024;
 

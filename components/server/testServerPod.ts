@@ -1,17 +1,17 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
-import { SCRIPT_CONTAINER } from "../jobs/jobResult";
-import { explainPendingJob, withWarnings } from "../jobs/start/podStart";
-import { COPY_PORT } from "../openbao/config/loopbackConfig";
-import type { UnsealKey } from "../openbao/keys/keySecret";
-import { OpenBaoUnreachable } from "../openbao/openBaoClient";
-import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
-import { untilServer } from "./crashLog";
-import { unsealInJob } from "./unseal/unseal";
-import { waitUntilActive } from "./serverWaits";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { SCRIPT_CONTAINER } from "../jobs/jobResult.ts";
+import { explainPendingJob, withWarnings } from "../jobs/start/podStart.ts";
+import { COPY_PORT } from "../openbao/config/loopbackConfig.ts";
+import type { UnsealKey } from "../openbao/keys/keySecret.ts";
+import { OpenBaoUnreachable } from "../openbao/openBaoClient.ts";
+import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus.ts";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { untilServer } from "./crashLog.ts";
+import { unsealInJob } from "./unseal/unseal.ts";
+import { waitUntilActive } from "./serverWaits.ts";
 
 /**
  * Waits until the pod of a Job that runs a test server on a copy of the data is running, and returns the

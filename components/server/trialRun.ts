@@ -1,16 +1,16 @@
-import { migrateConfigs } from "../jobs/migrateConfigs";
-import { FEWER_COLLECTIONS, fitsMemory, trialJob } from "../jobs/stepJobs";
-import type { TrialPod } from "../jobs/trialPod";
-import { pluginConfig, trialConfig } from "../openbao/config/loopbackConfig";
-import { repairMountTables } from "../openbao/mountTables";
-import type { UnsealKey } from "../openbao/keys/keySecret";
-import { sealStatusIfUp } from "../openbao/openBaoStatus";
-import { newestProof, type UnsealMethod } from "../openbao/keys/unsealMethod";
-import type { OpenBao } from "../openbao/openBaoClient";
-import type { Mount } from "../openbao/passiveEngines";
-import { largestFile, maxEntryBytes } from "../run/entrySize";
-import type { Facts, StepContext } from "../run/step";
-import { unsealTestServer } from "./testServerPod";
+import { migrateConfigs } from "../jobs/migrateConfigs.ts";
+import { FEWER_COLLECTIONS, fitsMemory, trialJob } from "../jobs/stepJobs.ts";
+import type { TrialPod } from "../jobs/trialPod.ts";
+import { pluginConfig, trialConfig } from "../openbao/config/loopbackConfig.ts";
+import { repairMountTables } from "../openbao/mountTables.ts";
+import type { UnsealKey } from "../openbao/keys/keySecret.ts";
+import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
+import { newestProof, type UnsealMethod } from "../openbao/keys/unsealMethod.ts";
+import type { OpenBao } from "../openbao/openBaoClient.ts";
+import type { Mount } from "../openbao/passiveEngines.ts";
+import { largestFile, maxEntryBytes } from "../run/entrySize.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import { unsealTestServer } from "./testServerPod.ts";
 import {
   sealTestServer,
   planTestServerPod,
@@ -19,12 +19,12 @@ import {
   type RunningTestPod,
   type RunningTestServer,
   type TestPodContent,
-} from "./testServer";
-import { readUnsealMethod } from "./unseal/unseal";
-import { provenKey } from "./unseal/provenKey";
-import type { Credential } from "../openbao/keys/concealed";
-import type { ConfigTrial } from "./configTrial";
-import { headlessService } from "../chart/objects";
+} from "./testServer.ts";
+import { readUnsealMethod } from "./unseal/unseal.ts";
+import { provenKey } from "./unseal/provenKey.ts";
+import type { Credential } from "../openbao/keys/concealed.ts";
+import type { ConfigTrial } from "./configTrial.ts";
+import { headlessService } from "../chart/objects.ts";
 
 const KEEP_ALIVE_MS = 20_000;
 /** Above this size, the trial trades memory for time as the cutover does. Below it, the test server's memory matters more. */

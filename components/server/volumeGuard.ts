@@ -1,9 +1,9 @@
-import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult";
-import { runJob } from "../jobs/nodeJob";
-import { guardJob, type Guard } from "../jobs/stepJobs";
-import type { StepContext } from "../run/step";
-import { VOLUME_FULL } from "../run/setAside";
-import type { ServerState } from "./serverState";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult.ts";
+import { runJob } from "../jobs/nodeJob.ts";
+import { guardJob, type Guard } from "../jobs/stepJobs.ts";
+import type { StepContext } from "../run/step.ts";
+import { VOLUME_FULL } from "../run/setAside.ts";
+import type { ServerState } from "./serverState.ts";
 
 /**
  * Blocks servers from starting on one of the two stores (file storage or Raft) on the volume of openbao-0, or

@@ -1,24 +1,24 @@
 // Keeps the server's volumes mounted on their node during an outage. The kubelet unmounts a volume as
 // soon as no pod uses it. That discards the cached entries, and lets Kubernetes detach the volume.
-import { hasOurLabels } from "../cluster/fieldOwners";
+import { hasOurLabels } from "../cluster/fieldOwners.ts";
 import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
-import { claimUse } from "../cluster/claimUse";
-import { at, nameOf, textAt, textsAt } from "../cluster/fields";
-import { KubeError, removeIfExists, retryTransient } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
-import { clean } from "../text/text";
-import { buildJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
-import { withImageUser } from "../jobs/podSecurity";
-import { probeResources } from "../jobs/start/podResources";
-import { ifForbidden } from "../release/ifForbidden";
-import type { OutageDriver } from "../run/outageNotice";
-import type { StepContext } from "../run/step";
-import { until } from "../run/until";
-import { findPod, readStatefulSet } from "./serverPods";
-import { podNames } from "./serverState";
-import { examineSuccessor } from "./successor/examine";
+import { claimUse } from "../cluster/claimUse.ts";
+import { at, nameOf, textAt, textsAt } from "../cluster/fields.ts";
+import { KubeError, removeIfExists, retryTransient } from "../cluster/kubeClient.ts";
+import type { KubeObject } from "../cluster/kubeObject.ts";
+import { podsPath } from "../cluster/paths.ts";
+import { clean } from "../text/text.ts";
+import { buildJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob.ts";
+import { withImageUser } from "../jobs/podSecurity.ts";
+import { probeResources } from "../jobs/start/podResources.ts";
+import { ifForbidden } from "../release/ifForbidden.ts";
+import type { OutageDriver } from "../run/outageNotice.ts";
+import type { StepContext } from "../run/step.ts";
+import { until } from "../run/until.ts";
+import { findPod, readStatefulSet } from "./serverPods.ts";
+import { podNames } from "./serverState.ts";
+import { examineSuccessor } from "./successor/examine.ts";
 
 type Pod = V1Pod & KubeObject;
 

@@ -1,8 +1,8 @@
 // Finds the initialised stores on a server's volume, with one fixed script in the server's container. The script writes
 // nothing, and prints only the names of folders. The Roles do not allow it, so the diagnosis also works without it.
 import { posix } from "node:path";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import { runInContainer, type ContainerName } from "../cluster/podCommand";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import { runInContainer, type ContainerName } from "../cluster/podCommand.ts";
 
 /**
  * Prints records of three fields that end in NUL: a fact, a folder, and for a comparison a second folder. It searches three

@@ -1,15 +1,15 @@
 // Tells a run that a server's post-unseal setup fails. Only the log shows that: the server answers like any standby, or
 // like any sealed server.
-import { nameOf } from "../cluster/fields";
-import { Refused, type ServerAccess, type StepContext } from "../run/step";
+import { nameOf } from "../cluster/fields.ts";
+import { Refused, type ServerAccess, type StepContext } from "../run/step.ts";
 import {
   adviseOnSetups,
   failedSetupIn,
   SETUP_LOG_LINES,
   SETUP_LOG_SECONDS,
   type SetupAdvice,
-} from "./failedSetup";
-import { readServerLog, serverPods } from "./serverPods";
+} from "./failedSetup.ts";
+import { readServerLog, serverPods } from "./serverPods.ts";
 
 const POLL_MS = 5000;
 

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { MigrationStage, type StageArgs } from "./stage";
-import { valueOr } from "../gate/read/observed";
-import type { ClusterState } from "../gate/read/clusterState";
+import { MigrationStage, type StageArgs } from "./stage.ts";
+import { valueOr } from "../gate/read/observed.ts";
+import type { ClusterState } from "../gate/read/clusterState.ts";
 
 export interface BackupStageArgs extends StageArgs {
   /** The resourceVersion of the key Secret. If it changes, the step that tests the key runs again. */

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { MigrationStage, type StageArgs } from "./stage";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 /**
  * Stage cleanup removes the old file storage from the volume that the config names. It can run only after the

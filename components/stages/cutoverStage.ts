@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import { OpenBaoRelease } from "./resources/openBaoRelease";
-import { deliveryOf } from "../release/deliveryOf";
-import { migrationMethod } from "../config/migrationMethod";
-import { boundPlanFile } from "../gate/approval/boundPlan";
-import type { LiveConfig } from "./liveConfig";
-import type { MigrationStep } from "./migrationStep";
-import { MigrationStage, type StageArgs } from "./stage";
+import { OpenBaoRelease } from "./resources/openBaoRelease.ts";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import { migrationMethod } from "../config/migrationMethod.ts";
+import { boundPlanFile } from "../gate/approval/boundPlan.ts";
+import type { LiveConfig } from "./liveConfig.ts";
+import type { MigrationStep } from "./migrationStep.ts";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 /** The exit code that tells Pulumi that the program has already logged its error. */
 const ERROR_IS_LOGGED = 32;

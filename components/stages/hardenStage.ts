@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { MigrationStage, type StageArgs } from "./stage";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 /**
  * The optional stage harden replaces the single unseal key with auto-unseal or with key shares, and revokes

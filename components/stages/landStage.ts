@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import { textsAt } from "../cluster/fields";
-import { MigrationStage, type StageArgs } from "./stage";
+import { textsAt } from "../cluster/fields.ts";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 export interface LandStageArgs extends StageArgs {
   /** The name and version of the chart that the preflight gate found. */

@@ -1,19 +1,19 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { MigrationConfig } from "../config/configSchema";
-import { migrationMethod } from "../config/migrationMethod";
-import { type JournalEntry, currentEntries, isEntryOf } from "../cluster/journal";
-import type { KubeReader } from "../cluster/kubeClient";
-import type { ServerConfig } from "../openbao/config/configBlocks";
-import { containsCredential } from "../openbao/config/targetValues";
-import { existingRaftConfig, raftTarget } from "../release/values/raftTarget";
-import { readSetNodeId } from "../release/values/raftLayer";
-import { readRelease } from "../release/releaseReader";
-import { deliveryInfo } from "../release/deliveryInfo";
-import { readJournalOf } from "../run/releaseJournal";
-import { storeFacts, type StoreFacts } from "../run/storeFacts";
-import { wantsRaft } from "../release/release";
-import { areValuesAhead, derivesValues } from "../run/raftSource";
-import { phaseOf } from "../run/phase";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { migrationMethod } from "../config/migrationMethod.ts";
+import { type JournalEntry, currentEntries, isEntryOf } from "../cluster/journal.ts";
+import type { KubeReader } from "../cluster/kubeClient.ts";
+import type { ServerConfig } from "../openbao/config/configBlocks.ts";
+import { containsCredential } from "../openbao/config/targetValues.ts";
+import { existingRaftConfig, raftTarget } from "../release/values/raftTarget.ts";
+import { readSetNodeId } from "../release/values/raftLayer.ts";
+import { readRelease } from "../release/releaseReader.ts";
+import { deliveryInfo } from "../release/deliveryInfo.ts";
+import { readJournalOf } from "../run/releaseJournal.ts";
+import { storeFacts, type StoreFacts } from "../run/storeFacts.ts";
+import { wantsRaft } from "../release/release.ts";
+import { areValuesAhead, derivesValues } from "../run/raftSource.ts";
+import { phaseOf } from "../run/phase.ts";
 
 /** The settings from which stage cutover builds its Helm values. They are read from the live release. */
 export interface LiveConfig {

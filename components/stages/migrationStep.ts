@@ -1,10 +1,10 @@
 import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { existsSync } from "node:fs";
-import type { StepRecord } from "../run/stepRecord";
-import { STEP_INPUT, type StoredInput, STEP_NAMESPACE_UID } from "../run/stepInput";
-import { programDigest } from "../run/evidence/programDigest";
-import { STEP_STACK } from "../run/stepOutput";
+import type { StepRecord } from "../run/stepRecord.ts";
+import { STEP_INPUT, type StoredInput, STEP_NAMESPACE_UID } from "../run/stepInput.ts";
+import { programDigest } from "../run/evidence/programDigest.ts";
+import { STEP_STACK } from "../run/stepOutput.ts";
 
 const TYPE = "openbao-migration:steps:MigrationStep";
 

@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import { RaftCiliumPolicy } from "./resources/raftCiliumPolicy";
-import { RaftNetworkPolicy } from "./resources/raftNetworkPolicy";
-import type { PolicyForms, RestrictedDirections } from "./restrictedDirections";
-import { MigrationStage, type StageArgs } from "./stage";
+import { RaftCiliumPolicy } from "./resources/raftCiliumPolicy.ts";
+import { RaftNetworkPolicy } from "./resources/raftNetworkPolicy.ts";
+import type { PolicyForms, RestrictedDirections } from "./restrictedDirections.ts";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 export interface NetworkStageArgs extends StageArgs {
   /** Directions in which the server's pods are restricted by the user's own policies. */

@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import { ReplicaChange } from "./resources/replicaChange";
-import { deliveryOf } from "../release/deliveryOf";
-import { MigrationStage, type StageArgs } from "./stage";
-import type { ServiceValue } from "../release/values/serviceValues";
+import { ReplicaChange } from "./resources/replicaChange.ts";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import { MigrationStage, type StageArgs } from "./stage.ts";
+import type { ServiceValue } from "../release/values/serviceValues.ts";
 
 export interface ReplicasStageArgs extends StageArgs {
   /** The Helm values that are set to false, so that the Services route only to ready pods. @default none */

@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from "node:util";
-import { at, labelsAt, listAt } from "../cluster/fields";
-import { migrationHasBegun } from "../gate/derived/progress";
-import { isAmbient } from "../jobs/serviceMesh";
-import { specsFor } from "../cluster/networkPolicies";
-import { digest } from "../gate/approval/previewedState";
-import { policiesOf } from "../gate/derived/raftPorts";
-import { valueOr } from "../gate/read/observed";
-import type { PolicyView } from "../gate/read/raft/readPolicies";
+import { at, labelsAt, listAt } from "../cluster/fields.ts";
+import { migrationHasBegun } from "../gate/derived/progress.ts";
+import { isAmbient } from "../jobs/serviceMesh.ts";
+import { specsFor } from "../cluster/networkPolicies.ts";
+import { digest } from "../gate/approval/previewedState.ts";
+import { policiesOf } from "../gate/derived/raftPorts.ts";
+import { valueOr } from "../gate/read/observed.ts";
+import type { PolicyView } from "../gate/read/raft/readPolicies.ts";
 import {
   type Direction,
   formOf,
   POLICY_NAME,
   type PolicyForm,
   serverLabels,
-} from "../cluster/raftPolicyObjects";
-import type { ClusterState } from "../gate/read/clusterState";
+} from "../cluster/raftPolicyObjects.ts";
+import type { ClusterState } from "../gate/read/clusterState.ts";
 
 /**
  * The directions (ingress, egress) in which the user's network policies restrict the server's pods.

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { MigrationStage, type StageArgs } from "./stage";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 export interface RollbackStageArgs extends StageArgs {
   /** The result of `rollbackAttemptTime`. The finished steps run again when it changes. */

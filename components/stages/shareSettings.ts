@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
-import { clean } from "../text/text";
-import type { PassedGate } from "../gate/gate";
-import { isPastOldServer } from "../gate/derived/progress";
-import { SETTINGS_NAME, storeSettings } from "../run/storedSettings";
-import { uncheckedWriter } from "../access/uncheckedWriter";
-import { proveTarget } from "../access/provenTarget";
+import { clean } from "../text/text.ts";
+import type { PassedGate } from "../gate/gate.ts";
+import { isPastOldServer } from "../gate/derived/progress.ts";
+import { SETTINGS_NAME, storeSettings } from "../run/storedSettings.ts";
+import { uncheckedWriter } from "../access/uncheckedWriter.ts";
+import { proveTarget } from "../access/provenTarget.ts";
 
 /**
  * Stores the settings in the cluster, except in a preview. They are neither a resource nor the input of a

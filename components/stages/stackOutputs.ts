@@ -1,24 +1,24 @@
 // What a stack exports: the namespace that it belongs to, and the record ("evidence") of the stages that it
 // has passed.
 import * as pulumi from "@pulumi/pulumi";
-import { currentEntries, isEntryOf, type JournalRun } from "../cluster/journal";
-import { readReleaseJournal } from "../run/releaseJournal";
-import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
-import { boundPlanFile } from "../gate/approval/boundPlan";
-import { staleReadsOf } from "../gate/availability/staleReads";
-import { dutiesAfterLand } from "../gate/status/duties";
-import { readOpenTasks, taskLines, upgradeFirst } from "../gate/status/openTasks";
-import { readUpgradeTask } from "../gate/status/upgradeTask";
-import { dutyLines, staleReadsLines } from "../gate/status/statusText";
-import type { PassedGate } from "../gate/gate";
-import { valueOr } from "../gate/read/observed";
-import type { StackTarget } from "../gate/read/backup/readRehearsal";
-import { isDone, phaseIn } from "../gate/derived/progress";
-import { buildEvidence, type Evidence } from "../run/evidence/evidence";
-import { stepsForConfig } from "../run/plan";
-import { commandLine, own, pulumi as pulumiCommand } from "../config/commands";
-import { remedyText } from "../config/remedy";
+import { currentEntries, isEntryOf, type JournalRun } from "../cluster/journal.ts";
+import { readReleaseJournal } from "../run/releaseJournal.ts";
+import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema.ts";
+import { boundPlanFile } from "../gate/approval/boundPlan.ts";
+import { staleReadsOf } from "../gate/availability/staleReads.ts";
+import { dutiesAfterLand } from "../gate/status/duties.ts";
+import { readOpenTasks, taskLines, upgradeFirst } from "../gate/status/openTasks.ts";
+import { readUpgradeTask } from "../gate/status/upgradeTask.ts";
+import { dutyLines, staleReadsLines } from "../gate/status/statusText.ts";
+import type { PassedGate } from "../gate/gate.ts";
+import { valueOr } from "../gate/read/observed.ts";
+import type { StackTarget } from "../gate/read/backup/readRehearsal.ts";
+import { isDone, phaseIn } from "../gate/derived/progress.ts";
+import { buildEvidence, type Evidence } from "../run/evidence/evidence.ts";
+import { stepsForConfig } from "../run/plan.ts";
+import { commandLine, own, pulumi as pulumiCommand } from "../config/commands.ts";
+import { remedyText } from "../config/remedy.ts";
 
 /** Pulumi cuts off each longer line when it prints the outputs. */
 const MAX_OUTPUT_BYTES = 150;

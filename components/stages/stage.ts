@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import { lineOf } from "../cluster/stepIds";
-import type { MigrationConfig } from "../config/configSchema";
-import { MigrationStep } from "./migrationStep";
-import { linesOfStage, stepsForConfig, type LineId } from "../run/plan";
-import type { PlanStage, StepRecord } from "../run/stepRecord";
-import { inputOfStep } from "../steps/inputOfStep";
-import type { Findings, Triggers } from "../run/stepInput";
+import { lineOf } from "../cluster/stepIds.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { MigrationStep } from "./migrationStep.ts";
+import { linesOfStage, stepsForConfig, type LineId } from "../run/plan.ts";
+import type { PlanStage, StepRecord } from "../run/stepRecord.ts";
+import { inputOfStep } from "../steps/inputOfStep.ts";
+import type { Findings, Triggers } from "../run/stepInput.ts";
 
 export interface StageArgs {
   readonly config: MigrationConfig;

@@ -1,14 +1,14 @@
 import * as pulumi from "@pulumi/pulumi";
-import { lastDone, type JournalEntry } from "../cluster/journal";
-import { reaches, type Stage } from "../config/configSchema";
-import { rehearsedStages } from "../gate/checks/backup/rehearsalChecks";
-import type { PassedGate } from "../gate/gate";
-import type { Evidence } from "../run/evidence/evidence";
-import type { PlanParts } from "../run/evidence/planDigest";
-import { stageName } from "../run/rollbackState";
-import { clusterProvider } from "./resources/clusterProvider";
-import { exportEarly, outageWarning, readEvidence, targetOf } from "./stackOutputs";
-import { StagePassed } from "./stagePassed";
+import { lastDone, type JournalEntry } from "../cluster/journal.ts";
+import { reaches, type Stage } from "../config/configSchema.ts";
+import { rehearsedStages } from "../gate/checks/backup/rehearsalChecks.ts";
+import type { PassedGate } from "../gate/gate.ts";
+import type { Evidence } from "../run/evidence/evidence.ts";
+import type { PlanParts } from "../run/evidence/planDigest.ts";
+import { stageName } from "../run/rollbackState.ts";
+import { clusterProvider } from "./resources/clusterProvider.ts";
+import { exportEarly, outageWarning, readEvidence, targetOf } from "./stackOutputs.ts";
+import { StagePassed } from "./stagePassed.ts";
 
 type StageClass<Args> = new (
   name: string,

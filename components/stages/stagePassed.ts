@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { MigrationConfig, Stage } from "../config/configSchema";
-import type { PlanParts } from "../run/evidence/planDigest";
-import { MigrationStep } from "./migrationStep";
-import { passedStep, stepsForConfig } from "../run/plan";
-import { inputOfStep } from "../steps/inputOfStep";
+import type { MigrationConfig, Stage } from "../config/configSchema.ts";
+import type { PlanParts } from "../run/evidence/planDigest.ts";
+import { MigrationStep } from "./migrationStep.ts";
+import { passedStep, stepsForConfig } from "../run/plan.ts";
+import { inputOfStep } from "../steps/inputOfStep.ts";
 
 const TYPE = "openbao-migration:components:StagePassed";
 

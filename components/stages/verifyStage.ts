@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import { OpenBaoAlerts } from "./resources/openBaoAlerts";
-import { MigrationStage, type StageArgs } from "./stage";
+import { OpenBaoAlerts } from "./resources/openBaoAlerts.ts";
+import { MigrationStage, type StageArgs } from "./stage.ts";
 
 export interface VerifyStageArgs extends StageArgs {
   /** False only if the cluster is known to lack the PrometheusRule CRD, or the user's own rule has that name. */

@@ -1,22 +1,22 @@
 // Tests that each server can write to its audit and data volumes, and prepares the audit volume of a new server.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { dirname, normalize, relative } from "node:path/posix";
-import { KubeError } from "../cluster/kubeClient";
-import { serverContainer } from "../cluster/serverContainer";
-import { clean } from "../text/text";
-import type { ServerConfig } from "../openbao/config/configBlocks";
-import { auditDevices } from "../openbao/config/serverConfig";
-import { readAuditLogs, type AuditLog } from "../openbao/neededFiles";
-import { UnexpectedReply } from "../openbao/openBaoStatus";
-import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult";
-import { removeOwnJob, runJob, type ServerVolume } from "../jobs/nodeJob";
-import { serverConfig } from "../server/renderedConfig";
-import { Refused, throwAll, type Facts, type StepContext } from "../run/step";
-import { auditVolumeJob } from "../jobs/stepJobs";
-import { podNames } from "../server/serverState";
-import { kubectl } from "../config/commands";
-import type { Remedy } from "../config/remedy";
-import { findPod, readStatefulSet } from "../server/serverPods";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { clean } from "../text/text.ts";
+import type { ServerConfig } from "../openbao/config/configBlocks.ts";
+import { auditDevices } from "../openbao/config/serverConfig.ts";
+import { readAuditLogs, type AuditLog } from "../openbao/neededFiles.ts";
+import { UnexpectedReply } from "../openbao/openBaoStatus.ts";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult.ts";
+import { removeOwnJob, runJob, type ServerVolume } from "../jobs/nodeJob.ts";
+import { serverConfig } from "../server/renderedConfig.ts";
+import { Refused, throwAll, type Facts, type StepContext } from "../run/step.ts";
+import { auditVolumeJob } from "../jobs/stepJobs.ts";
+import { podNames } from "../server/serverState.ts";
+import { kubectl } from "../config/commands.ts";
+import type { Remedy } from "../config/remedy.ts";
+import { findPod, readStatefulSet } from "../server/serverPods.ts";
 
 const AUDIT = "audit";
 /** The volumes of each server, in the order in which a Job mounts them. */

@@ -4,11 +4,11 @@
 // running server is then expected to differ, and only a difference that clients do not explain stops the run. Without such a
 // copy, or with `inventory.strict`, every missing item stops it.
 import { randomBytes } from "node:crypto";
-import { isEntryOf } from "../cluster/journal";
-import { phaseOf } from "../run/phase";
-import type { Facts, NotCompared } from "../cluster/stepFacts";
-import { amount } from "../text/text";
-import { docsPath, bao as baoCommand, setConfig, type Command } from "../config/commands";
+import { isEntryOf } from "../cluster/journal.ts";
+import { phaseOf } from "../run/phase.ts";
+import type { Facts, NotCompared } from "../cluster/stepFacts.ts";
+import { amount } from "../text/text.ts";
+import { docsPath, bao as baoCommand, setConfig, type Command } from "../config/commands.ts";
 import {
   compareInventory,
   differenceNames,
@@ -16,12 +16,12 @@ import {
   TOKENS,
   type CompareOptions,
   type Comparison,
-} from "../openbao/inventory/compareInventory";
-import type { Inventory } from "../openbao/inventory/entries";
-import { concludeComparison } from "../run/comparisonLine";
-import { Refused, type StepContext } from "../run/step";
-import { writeNames } from "./namesFile";
-import { Digester } from "../openbao/inventory/digester";
+} from "../openbao/inventory/compareInventory.ts";
+import type { Inventory } from "../openbao/inventory/entries.ts";
+import { concludeComparison } from "../run/comparisonLine.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { writeNames } from "./namesFile.ts";
+import { Digester } from "../openbao/inventory/digester.ts";
 
 type ComparisonFacts = Facts<"compare-cutover">;
 

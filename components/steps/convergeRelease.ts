@@ -2,17 +2,17 @@
 // left. The cutover, taking its values back, the command repair and the rollback all use it. It can be interrupted at any
 // point, because it decides from the cluster what is left to do.
 import { isDeepStrictEqual } from "node:util";
-import { applyRelease, pauseIfLeftResumed } from "../release/applyRelease";
-import { deliveryOf } from "../release/deliveryOf";
-import { readRelease } from "../release/releaseReader";
-import { merged } from "../release/values/mergeValues";
-import type { StepContext } from "../run/step";
-import { rendersRaft } from "../server/renderedConfig";
-import { planFileStorage } from "../release/fileStorage/fileStoragePlan";
-import { readLiveServer } from "../release/fileStorage/liveServer";
-import { hasPins, knownPins, namePins } from "../release/fileStorage/pins";
-import { pinValues } from "../release/fileStorage/pinValues";
-import type { Release } from "../release/release";
+import { applyRelease, pauseIfLeftResumed } from "../release/applyRelease.ts";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import { readRelease } from "../release/releaseReader.ts";
+import { merged } from "../release/values/mergeValues.ts";
+import type { StepContext } from "../run/step.ts";
+import { rendersRaft } from "../server/renderedConfig.ts";
+import { planFileStorage } from "../release/fileStorage/fileStoragePlan.ts";
+import { readLiveServer } from "../release/fileStorage/liveServer.ts";
+import { hasPins, knownPins, namePins } from "../release/fileStorage/pins.ts";
+import { pinValues } from "../release/fileStorage/pinValues.ts";
+import type { Release } from "../release/release.ts";
 
 /** The Helm values from before the migration, or the release's values for Raft with these changes. */
 export type ReleaseState =

@@ -1,16 +1,16 @@
 // Corrects the Secrets that release 1.5 and earlier have left, which Velero would back up, and whose inventories
 // let their readers test guesses of the store's values.
-import { OUR_LABELS } from "../cluster/fieldOwners";
-import { nameOf } from "../cluster/fields";
-import { ONE_NODE_END, ROLLBACK_END } from "../cluster/journal";
-import { KubeError } from "../cluster/kubeClient";
-import { backupExclusionsOf, EXCLUDE_LABEL, type SecretObject } from "../cluster/ownSecret";
-import { secretsPath } from "../cluster/paths";
-import { docsPath } from "../config/commands";
-import { pauseSecretPath } from "../release/pause/pauseSecret";
-import type { StepContext } from "../run/step";
-import { clean } from "../text/text";
-import { lockEarlierInventories } from "../openbao/inventory/inventoryStore";
+import { OUR_LABELS } from "../cluster/fieldOwners.ts";
+import { nameOf } from "../cluster/fields.ts";
+import { ONE_NODE_END, ROLLBACK_END } from "../cluster/journal.ts";
+import { KubeError } from "../cluster/kubeClient.ts";
+import { backupExclusionsOf, EXCLUDE_LABEL, type SecretObject } from "../cluster/ownSecret.ts";
+import { secretsPath } from "../cluster/paths.ts";
+import { docsPath } from "../config/commands.ts";
+import { pauseSecretPath } from "../release/pause/pauseSecret.ts";
+import type { StepContext } from "../run/step.ts";
+import { clean } from "../text/text.ts";
+import { lockEarlierInventories } from "../openbao/inventory/inventoryStore.ts";
 
 const NOT_EXCLUDED = [
   ...Object.entries(OUR_LABELS).map((pair) => pair.join("=")),

@@ -1,13 +1,13 @@
 // Keeps an apply of the chart from undoing edits of the live objects unnoticed. Nothing here refuses while OpenBao is down.
-import { deliveryOf } from "../release/deliveryOf";
-import { findLostEdits, judgeEdits, type EditedRelease } from "../release/edits/lostEdits";
-import { unplannedChanges } from "../release/edits/unplannedChanges";
-import { findOverriddenValues } from "../release/edits/overriddenValues";
-import { readRelease } from "../release/releaseReader";
-import { Refused, type StepContext } from "../run/step";
-import { currentLeader } from "../server/leader";
-import { readServerState } from "../server/serverState";
-import { forgetObjects, rememberedObjects } from "../release/edits/objectsBefore";
+import { deliveryOf } from "../release/deliveryOf.ts";
+import { findLostEdits, judgeEdits, type EditedRelease } from "../release/edits/lostEdits.ts";
+import { unplannedChanges } from "../release/edits/unplannedChanges.ts";
+import { findOverriddenValues } from "../release/edits/overriddenValues.ts";
+import { readRelease } from "../release/releaseReader.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { currentLeader } from "../server/leader.ts";
+import { readServerState } from "../server/serverState.ts";
+import { forgetObjects, rememberedObjects } from "../release/edits/objectsBefore.ts";
 
 /** @throws Refused if the next apply would undo an edit that the user has not given up (F102) */
 export async function refuseLosingEdits(ctx: StepContext<"discardEdits">): Promise<void> {

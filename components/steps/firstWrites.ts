@@ -1,10 +1,10 @@
 // Gives each unused KV v2 mount its first write, which must not be left to a client on Raft (openbao/differences/kvSalt.ts).
-import { docsPath } from "../config/commands";
-import { listAffectedMounts } from "../openbao/differences/affectedMounts";
-import { writeFirstSecret } from "../openbao/differences/kvSalt";
-import { Refused, type StepContext } from "../run/step";
-import { UNUSED_KV_CHECK } from "../run/stepInput";
-import { clean } from "../text/text";
+import { docsPath } from "../config/commands.ts";
+import { listAffectedMounts } from "../openbao/differences/affectedMounts.ts";
+import { writeFirstSecret } from "../openbao/differences/kvSalt.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { UNUSED_KV_CHECK } from "../run/stepInput.ts";
+import { clean } from "../text/text.ts";
 
 /** @throws Refused if a mount does not take the write, and the user has not waived that (F118) */
 export async function makeFirstWrites(ctx: StepContext, pod: string): Promise<void> {

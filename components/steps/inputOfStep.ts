@@ -1,8 +1,8 @@
-import type { MigrationConfig } from "../config/configSchema";
-import { migrationMethod } from "../config/migrationMethod";
-import type { StepName } from "../run/plan";
-import { buildInput, type Findings, type StoredInput } from "../run/stepInput";
-import { loadStep } from "./loadStep";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { migrationMethod } from "../config/migrationMethod.ts";
+import type { StepName } from "../run/plan.ts";
+import { buildInput, type Findings, type StoredInput } from "../run/stepInput.ts";
+import { loadStep } from "./loadStep.ts";
 
 /**
  * Builds the input of a step's process. It has the fields that the step declares, and those that the other steps in

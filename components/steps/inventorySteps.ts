@@ -1,24 +1,24 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
-import { isEntryOf } from "../cluster/journal";
-import { readReleaseJournal } from "../run/releaseJournal";
-import type { StepId } from "../cluster/stepFacts";
-import { findAffectedMounts } from "../openbao/differences/affectedMounts";
-import { withUnlistedNames } from "../openbao/inventory/baseline";
-import { TOKENS } from "../openbao/inventory/compareInventory";
-import { takeInventory, type InventoryOptions } from "../openbao/inventory/inventory";
-import type { Inventory } from "../openbao/inventory/entries";
+import { isEntryOf } from "../cluster/journal.ts";
+import { readReleaseJournal } from "../run/releaseJournal.ts";
+import type { StepId } from "../cluster/stepFacts.ts";
+import { findAffectedMounts } from "../openbao/differences/affectedMounts.ts";
+import { withUnlistedNames } from "../openbao/inventory/baseline.ts";
+import { TOKENS } from "../openbao/inventory/compareInventory.ts";
+import { takeInventory, type InventoryOptions } from "../openbao/inventory/inventory.ts";
+import type { Inventory } from "../openbao/inventory/entries.ts";
 import {
   inventoryKey,
   loadInventory,
   removeInventories,
   saveInventory,
-} from "../openbao/inventory/inventoryStore";
-import type { Pacing } from "../openbao/inventory/pacedTasks";
-import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict";
-import { makeFirstWrites } from "./firstWrites";
-import { askMounts, mountsNotWorking, requireWorkingLeader } from "./mountVerdict";
-import { explainingOutOfMemory } from "../server/outOfMemory";
+} from "../openbao/inventory/inventoryStore.ts";
+import type { Pacing } from "../openbao/inventory/pacedTasks.ts";
+import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict.ts";
+import { makeFirstWrites } from "./firstWrites.ts";
+import { askMounts, mountsNotWorking, requireWorkingLeader } from "./mountVerdict.ts";
+import { explainingOutOfMemory } from "../server/outOfMemory.ts";
 import {
   logProgress,
   verifiedByAct,
@@ -27,15 +27,15 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../run/step";
-import { askLeader } from "../server/askLeader";
-import { waitForSealStatus } from "../server/serverWaits";
-import { readServerState, podNames } from "../server/serverState";
-import { notComparedSentence } from "../run/comparisonLine";
-import { windowFor } from "../openbao/inventory/readWindow";
-import { checkPostponedPeer } from "../server/firstPeer";
-import { orWaitForToken } from "./waitForToken";
-import { NOTE } from "../run/stepEvents";
+} from "../run/step.ts";
+import { askLeader } from "../server/askLeader.ts";
+import { waitForSealStatus } from "../server/serverWaits.ts";
+import { readServerState, podNames } from "../server/serverState.ts";
+import { notComparedSentence } from "../run/comparisonLine.ts";
+import { windowFor } from "../openbao/inventory/readWindow.ts";
+import { checkPostponedPeer } from "../server/firstPeer.ts";
+import { orWaitForToken } from "./waitForToken.ts";
+import { NOTE } from "../run/stepEvents.ts";
 
 const COMPARISON_READS = ["volatile", "accepted", "strict", "namesFile"] as const;
 

@@ -1,3 +1,3 @@
 // What launch.mjs needs to run a step.
-export { findStep } from "./loadStep";
-export { main } from "./runStep";
+export { findStep } from "./loadStep.ts";
+export { main } from "./runStep.ts";

@@ -1,10 +1,12 @@
 // Finds a step by the name that the plan and Pulumi's state use for it. The step `x` is the export `x` of the
 // file `x.ts`, in any folder below components/steps.
 import { readdirSync } from "node:fs";
+import { createRequire } from "node:module";
 import { basename, join, sep } from "node:path";
-import { PROJECT_ROOT } from "../config/projectRoot";
-import type { Step } from "../run/step";
+import { PROJECT_ROOT } from "../config/projectRoot.ts";
+import type { Step } from "../run/step.ts";
 
+const require = createRequire(import.meta.url);
 const FILES = readdirSync(join(PROJECT_ROOT, "components/steps"), { recursive: true, encoding: "utf8" });
 
 /** Returns the path of a step's file, relative to components/steps, or undefined if there is no such file. */
@@ -18,7 +20,6 @@ export function findStep(script: string): Step | undefined {
   if (file === undefined) return undefined;
   const path = file.slice(0, -".ts".length).replaceAll(sep, "/");
   // esbuild bundles every file that matches this template, and evaluates a file only when it is required.
-  // eslint-disable-next-line @typescript-eslint/no-require-imports
   const step = (require(`./${path}.ts`) as Record<string, Step | undefined>)[script];
   return step?.observe === undefined ? undefined : step;
 }

@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { access, constants, rename, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import { mutating } from "../cluster/failpoint";
-import { digestOf, syncFolderOf } from "../openbao/snapshot/snapshotTransfer";
-import { Refused, type Facts, type Observation, type StepContext } from "../run/step";
-import type { MigrationConfig } from "../config/configSchema";
+import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import { mutating } from "../cluster/failpoint.ts";
+import { digestOf, syncFolderOf } from "../openbao/snapshot/snapshotTransfer.ts";
+import { Refused, type Facts, type Observation, type StepContext } from "../run/step.ts";
+import type { MigrationConfig } from "../config/configSchema.ts";
 
 const BACKUP_STEPS = ["backup-file", "snapshot-drill", "snapshot-command"] as const;
 type BackupStep = (typeof BACKUP_STEPS)[number];

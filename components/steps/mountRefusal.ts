@@ -1,16 +1,16 @@
 // The refusal for mounts that have worked before, and whose plugin does not run on a server now. The journal gets the
 // message, which has only ids and types. The paths may be confidential, so only the remedy on the screen has them.
 import { posix } from "node:path";
-import { bao, docsPath, kubectl } from "../config/commands";
-import type { RemedyPart } from "../config/remedy";
-import { redactLine } from "../jobs/start/podWarnings";
-import type { ProbedMount } from "../openbao/inventory/probeMounts";
-import { Refused, type StepContext } from "../run/step";
-import { SETUP_LOG_LINES } from "../server/failedSetup";
-import { logEntries } from "../server/logEntries";
-import { readServerLog } from "../server/serverPods";
-import { amount, clean } from "../text/text";
-import { acceptIds } from "./comparisonVerdict";
+import { bao, docsPath, kubectl } from "../config/commands.ts";
+import type { RemedyPart } from "../config/remedy.ts";
+import { redactLine } from "../jobs/start/podWarnings.ts";
+import type { ProbedMount } from "../openbao/inventory/probeMounts.ts";
+import { Refused, type StepContext } from "../run/step.ts";
+import { SETUP_LOG_LINES } from "../server/failedSetup.ts";
+import { logEntries } from "../server/logEntries.ts";
+import { readServerLog } from "../server/serverPods.ts";
+import { amount, clean } from "../text/text.ts";
+import { acceptIds } from "./comparisonVerdict.ts";
 
 const SHOWN = 5;
 /** Keeps the journal's entry small. */

@@ -1,17 +1,17 @@
 // Asks a server whether its mounts work, and decides which of them the migration has broken. The content of such a mount
 // has arrived, so no comparison of items shows that its plugin is missing.
-import { isEntryOf } from "../cluster/journal";
-import type { EveryStep } from "../cluster/stepFacts";
-import { shownId } from "../openbao/inventory/compareInventory";
-import { Digester } from "../openbao/inventory/digester";
-import type { Inventory } from "../openbao/inventory/entries";
-import { inventoryKey, loadInventory } from "../openbao/inventory/inventoryStore";
-import { probeMounts, type ProbedMount } from "../openbao/inventory/probeMounts";
-import { windowFor } from "../openbao/inventory/readWindow";
-import { logProgress, type StepContext } from "../run/step";
-import { askLeader } from "../server/askLeader";
-import { amount } from "../text/text";
-import { brokenMountsRefusal, describeMounts, type BrokenMount } from "./mountRefusal";
+import { isEntryOf } from "../cluster/journal.ts";
+import type { EveryStep } from "../cluster/stepFacts.ts";
+import { shownId } from "../openbao/inventory/compareInventory.ts";
+import { Digester } from "../openbao/inventory/digester.ts";
+import type { Inventory } from "../openbao/inventory/entries.ts";
+import { inventoryKey, loadInventory } from "../openbao/inventory/inventoryStore.ts";
+import { probeMounts, type ProbedMount } from "../openbao/inventory/probeMounts.ts";
+import { windowFor } from "../openbao/inventory/readWindow.ts";
+import { logProgress, type StepContext } from "../run/step.ts";
+import { askLeader } from "../server/askLeader.ts";
+import { amount } from "../text/text.ts";
+import { brokenMountsRefusal, describeMounts, type BrokenMount } from "./mountRefusal.ts";
 
 /** What the mounts of one server have answered while it was active. */
 export interface MountAnswers {

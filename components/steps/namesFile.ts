@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { replacePrivateFile } from "../local/privateFile";
-import type { StepContext } from "../run/step";
+import { replacePrivateFile } from "../local/privateFile.ts";
+import type { StepContext } from "../run/step.ts";
 
 /**
  * Writes the names of the differing entries to the file that `inventory.namesFile` names, if it is set. A

@@ -3,16 +3,16 @@
 // After: the journal records that the stage was passed, with its plan and the id of the migration. Other
 // stacks read this record as proof of a rehearsal. The record is not written unless this version of the
 // program did every step in this migration. With the record of stage harden, its inventory is removed.
-import type { JournalRun } from "../cluster/journal";
-import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from "../run/evidence/evidence";
-import { planDigest } from "../run/evidence/planDigest";
-import { STAGES, type Stage } from "../config/configSchema";
-import type { Facts, Step, StepContext, Observation } from "../run/step";
-import { isEndOf } from "../run/phase";
-import { refuseSealedVoters } from "./replicas/sealedVoters";
-import { removeUnusedInventories } from "./inventorySteps";
+import type { JournalRun } from "../cluster/journal.ts";
+import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from "../run/evidence/evidence.ts";
+import { planDigest } from "../run/evidence/planDigest.ts";
+import { STAGES, type Stage } from "../config/configSchema.ts";
+import type { Facts, Step, StepContext, Observation } from "../run/step.ts";
+import { isEndOf } from "../run/phase.ts";
+import { refuseSealedVoters } from "./replicas/sealedVoters.ts";
+import { removeUnusedInventories } from "./inventorySteps.ts";
 
-declare module "../cluster/stepFacts" {
+declare module "../cluster/stepFacts.ts" {
   interface StepRegistry {
     [stage: `passed-${string}`]: {
       file: "passed";

@@ -1,13 +1,13 @@
 // Builds the Pods and Jobs that later stages will create, so that the preflight gate can check in advance
 // that the cluster admits them.
 import type { V1Job, V1Node, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import type { MigrationConfig } from "../config/configSchema";
-import { sharedVolumes } from "./auditVolumes";
-import { migrationMethod, type MigrationMethod } from "../config/migrationMethod";
-import { namedServer } from "./network/probeRun";
-import { buildJob, type NodeJob } from "../jobs/nodeJob";
-import { probeClient, probePods, type Resources } from "../jobs/probePods";
-import * as jobs from "../jobs/stepJobs";
+import type { MigrationConfig } from "../config/configSchema.ts";
+import { sharedVolumes } from "./auditVolumes.ts";
+import { migrationMethod, type MigrationMethod } from "../config/migrationMethod.ts";
+import { namedServer } from "./network/probeRun.ts";
+import { buildJob, type NodeJob } from "../jobs/nodeJob.ts";
+import { probeClient, probePods, type Resources } from "../jobs/probePods.ts";
+import * as jobs from "../jobs/stepJobs.ts";
 
 /**
  * A Pod or Job that a later stage will create. The preflight gate sends it to the API server as a dry run.

@@ -1,13 +1,13 @@
-import { isEntryOf } from "../cluster/journal";
-import type { PodIdentities } from "../cluster/stepFacts";
-import type { Facts, Step, StepContext, Observation } from "../run/step";
-import { untilAllHealthy, rollingRestart } from "../server/restartInTurn";
-import { outdatedPods } from "../server/outdatedPods";
-import { hasGrownSinceRestart } from "../run/unsealRounds";
-import { podUids, restartedPods } from "../server/serverPods";
-import { assertProven } from "../server/unseal/unseal";
-import { useKeyHolders } from "../openbao/keys/keySource";
-import type { NextPodFields } from "../run/stepInput";
+import { isEntryOf } from "../cluster/journal.ts";
+import type { PodIdentities } from "../cluster/stepFacts.ts";
+import type { Facts, Step, StepContext, Observation } from "../run/step.ts";
+import { untilAllHealthy, rollingRestart } from "../server/restartInTurn.ts";
+import { outdatedPods } from "../server/outdatedPods.ts";
+import { hasGrownSinceRestart } from "../run/unsealRounds.ts";
+import { podUids, restartedPods } from "../server/serverPods.ts";
+import { assertProven } from "../server/unseal/unseal.ts";
+import { useKeyHolders } from "../openbao/keys/keySource.ts";
+import type { NextPodFields } from "../run/stepInput.ts";
 
 const READS = ["nextPodWaived", "nextStartWaived"] as const;
 

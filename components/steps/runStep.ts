@@ -1,20 +1,20 @@
 // Runs a step in its own process: reads the input, takes the Lease, runs the step's phases, records them in the
 // journal, and reports the result to Pulumi.
-import type { EveryStep } from "../cluster/stepFacts";
-import { loadKubeConfig, KubeError, kubeReader } from "../cluster/kubeClient";
-import { armFailpoint } from "../cluster/failpoint";
-import { Journal, isEntryOf } from "../cluster/journal";
-import { reportLine } from "../text/text";
-import { LeaseHeld, runIdentity, withLease } from "../cluster/lease";
-import { removeLeftJobs } from "../jobs/leftJobs";
-import type { OpenBao } from "../openbao/openBaoClient";
-import { withThrottledPolls } from "../openbao/quota/throttledPolls";
-import { quotaWaitOf } from "../run/quotaWait";
-import { programDigest } from "../run/evidence/programDigest";
-import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
-import { type InputField, readStepInput, type StepInput, STEP_NAMESPACE_UID } from "../run/stepInput";
-import { StillWaiting } from "../run/until";
-import { assertNotAborted } from "../run/waitGuard";
+import type { EveryStep } from "../cluster/stepFacts.ts";
+import { loadKubeConfig, KubeError, kubeReader } from "../cluster/kubeClient.ts";
+import { armFailpoint } from "../cluster/failpoint.ts";
+import { Journal, isEntryOf } from "../cluster/journal.ts";
+import { reportLine } from "../text/text.ts";
+import { LeaseHeld, runIdentity, withLease } from "../cluster/lease.ts";
+import { removeLeftJobs } from "../jobs/leftJobs.ts";
+import type { OpenBao } from "../openbao/openBaoClient.ts";
+import { withThrottledPolls } from "../openbao/quota/throttledPolls.ts";
+import { quotaWaitOf } from "../run/quotaWait.ts";
+import { programDigest } from "../run/evidence/programDigest.ts";
+import { whilePaused, type StillPaused } from "../release/pause/pauseWatch.ts";
+import { type InputField, readStepInput, type StepInput, STEP_NAMESPACE_UID } from "../run/stepInput.ts";
+import { StillWaiting } from "../run/until.ts";
+import { assertNotAborted } from "../run/waitGuard.ts";
 import {
   type AnyContext,
   contextOfInner,
@@ -22,23 +22,23 @@ import {
   type Step,
   Refused,
   type StepContext,
-} from "../run/step";
-import { whileVolumesFollow } from "../server/volumeHolder";
-import { explainElections } from "../server/explainElections";
-import type { Place } from "../config/commands";
-import { remedyOf } from "../config/remedy";
-import { messageText, STEP_STACK, StepOutput } from "../run/stepOutput";
-import { MESSAGE, STEP_EVENTS } from "../run/stepEvents";
-import { repeatOutageNotice, runsInOutage, spansOutage, withdrawOutageNotice } from "../run/outageNotice";
-import { readKeys, readToken } from "../openbao/keys/keySource";
-import { watchLink } from "../cluster/link/leaseProbe";
-import { whileWatched } from "../run/unwatched";
-import { AwaitedMerge } from "../run/awaitedMerge";
-import { proveTarget, type ProvenTarget } from "../access/provenTarget";
-import { serverClient } from "../access/serverClients";
-import { uncheckedWriter } from "../access/uncheckedWriter";
-import { underLease } from "../access/underLease";
-import { correctEarlierSecrets } from "./earlierSecrets";
+} from "../run/step.ts";
+import { whileVolumesFollow } from "../server/volumeHolder.ts";
+import { explainElections } from "../server/explainElections.ts";
+import type { Place } from "../config/commands.ts";
+import { remedyOf } from "../config/remedy.ts";
+import { messageText, STEP_STACK, StepOutput } from "../run/stepOutput.ts";
+import { MESSAGE, STEP_EVENTS } from "../run/stepEvents.ts";
+import { repeatOutageNotice, runsInOutage, spansOutage, withdrawOutageNotice } from "../run/outageNotice.ts";
+import { readKeys, readToken } from "../openbao/keys/keySource.ts";
+import { watchLink } from "../cluster/link/leaseProbe.ts";
+import { whileWatched } from "../run/unwatched.ts";
+import { AwaitedMerge } from "../run/awaitedMerge.ts";
+import { proveTarget, type ProvenTarget } from "../access/provenTarget.ts";
+import { serverClient } from "../access/serverClients.ts";
+import { uncheckedWriter } from "../access/uncheckedWriter.ts";
+import { underLease } from "../access/underLease.ts";
+import { correctEarlierSecrets } from "./earlierSecrets.ts";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 

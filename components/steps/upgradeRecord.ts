@@ -1,14 +1,14 @@
 // Reads what the journal records for a later upgrade of OpenBao. The command `status` and the report have no token, and so
 // cannot ask the server themselves.
-import { chartIn } from "../chart/chartVersion";
-import { sealStatusIfUp } from "../openbao/openBaoStatus";
-import { getsFixes } from "../openbao/upgrade/releases";
-import { readStoreUse } from "../openbao/upgrade/storeUse";
-import type { Facts, StepContext } from "../run/step";
-import { askLeader } from "../server/askLeader";
-import { readStatefulSet } from "../server/serverPods";
-import { podNames } from "../server/serverState";
-import { clean } from "../text/text";
+import { chartIn } from "../chart/chartVersion.ts";
+import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
+import { getsFixes } from "../openbao/upgrade/releases.ts";
+import { readStoreUse } from "../openbao/upgrade/storeUse.ts";
+import type { Facts, StepContext } from "../run/step.ts";
+import { askLeader } from "../server/askLeader.ts";
+import { readStatefulSet } from "../server/serverPods.ts";
+import { podNames } from "../server/serverState.ts";
+import { clean } from "../text/text.ts";
 
 type UpgradeRecord = Pick<Facts<"ending">, "version" | "chart" | "storeUse">;
 

@@ -1,8 +1,8 @@
-import type { EveryStep } from "../cluster/stepFacts";
-import { withRemedy } from "../config/remedy";
-import { supplyToken, tokenProblem } from "../openbao/keys/tokenProblem";
-import type { StepContext } from "../run/step";
-import { StillWaiting } from "../run/until";
+import type { EveryStep } from "../cluster/stepFacts.ts";
+import { withRemedy } from "../config/remedy.ts";
+import { supplyToken, tokenProblem } from "../openbao/keys/tokenProblem.ts";
+import type { StepContext } from "../run/step.ts";
+import { StillWaiting } from "../run/until.ts";
 
 /**
  * Runs `read`, which reads an available server with the token. Nobody can log in during an outage, so the

@@ -1,5 +1,5 @@
 // Puts users' text into Markdown, where it must not become formatting, a link or HTML.
-import { clean } from "./text";
+import { clean } from "./text.ts";
 
 /** This is more than the longest path. */
 const MAX_LENGTH = 4096;

@@ -1,8 +1,8 @@
 // Generates docs/commands.md from the texts that the commands print for --help.
-import { COMMANDS, USAGE } from "../../components/cli/main";
-import { INTERRUPTED } from "../../components/cli/terminal";
-import { USAGE as REHEARSE_USAGE } from "../../rehearsal/options/usage";
-import { links, pageHeader, type Page } from "./markdown";
+import { COMMANDS, USAGE } from "../../components/cli/main.ts";
+import { INTERRUPTED } from "../../components/cli/terminal.ts";
+import { USAGE as REHEARSE_USAGE } from "../../rehearsal/options/usage.ts";
+import { links, pageHeader, type Page } from "./markdown.ts";
 
 export const COMMANDS_PAGE: Page = {
   name: "commands.md",

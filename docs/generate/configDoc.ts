@@ -1,7 +1,7 @@
 // Generates docs/config.md from the schema that validates the config.
 import { z } from "zod";
-import { configSchema, type MigrationConfig } from "../../components/config/configSchema";
-import { pageHeader, table, type Page } from "./markdown";
+import { configSchema, type MigrationConfig } from "../../components/config/configSchema.ts";
+import { pageHeader, table, type Page } from "./markdown.ts";
 
 type Schema = z.core.JSONSchema.JSONSchema;
 

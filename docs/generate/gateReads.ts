@@ -1,5 +1,5 @@
-import type { KubePermission } from "../../components/cluster/permission";
-import { QUOTA_PERMISSIONS } from "../../components/gate/permissions/permissions";
+import type { KubePermission } from "../../components/cluster/permission.ts";
+import { QUOTA_PERMISSIONS } from "../../components/gate/permissions/permissions.ts";
 
 /** The reads of the gate that step network-probe repeats. The step does without those that are forbidden. */
 export const POLICY_READS: readonly KubePermission[] = [

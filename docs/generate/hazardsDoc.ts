@@ -1,14 +1,14 @@
 // Generates docs/checks.md and docs/codes.md.
-import { commandLine, docsPath } from "../../components/config/commands";
-import { configSchema, STAGES, type MigrationConfig } from "../../components/config/configSchema";
-import { DELIVERIES } from "../../components/config/deliveryConfig";
-import { partsOf, type RemedyPart } from "../../components/config/remedy";
-import { resolveRemedy, type Check } from "../../components/gate/checks/check";
-import { checks } from "../../components/gate/checks/checks";
-import { applyValues } from "../../components/gate/checks/shared/remedyParts";
-import { CODES } from "./codes";
-import { toMarkdown, pageHeader, links, writePages, type Page } from "./markdown";
-import { everyStep } from "./stepsDoc";
+import { commandLine, docsPath } from "../../components/config/commands.ts";
+import { configSchema, STAGES, type MigrationConfig } from "../../components/config/configSchema.ts";
+import { DELIVERIES } from "../../components/config/deliveryConfig.ts";
+import { partsOf, type RemedyPart } from "../../components/config/remedy.ts";
+import { resolveRemedy, type Check } from "../../components/gate/checks/check.ts";
+import { checks } from "../../components/gate/checks/checks.ts";
+import { applyValues } from "../../components/gate/checks/shared/remedyParts.ts";
+import { CODES } from "./codes.ts";
+import { toMarkdown, pageHeader, links, writePages, type Page } from "./markdown.ts";
+import { everyStep } from "./stepsDoc.ts";
 
 export const CHECKS_PAGE: Page = {
   name: "checks.md",
@@ -141,4 +141,4 @@ function codeSection(code: string): string[] {
   ];
 }
 
-if (require.main === module) void writePages(CHECKS_PAGE, CODES_PAGE);
+if (import.meta.main) void writePages(CHECKS_PAGE, CODES_PAGE);

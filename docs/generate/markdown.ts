@@ -10,7 +10,7 @@ export interface Page {
 }
 
 export function fileOf({ name }: Page): string {
-  return join(__dirname, "..", name);
+  return join(import.meta.dirname, "..", name);
 }
 
 export function textOf(page: Page): Promise<string> {

@@ -1,11 +1,10 @@
-// Generates docs/role.yaml and its variant for each other delivery. Run it with `node --import tsx
-// docs/generate/roleDoc.ts`.
+// Generates docs/role.yaml and its variant for each other delivery. `npm run docs` runs it.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Document, isScalar, visit } from "yaml";
-import { DELIVERIES, type Delivery } from "../../components/config/deliveryConfig";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { rolesFor, type RoleUse } from "./roles";
+import { DELIVERIES, type Delivery } from "../../components/config/deliveryConfig.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { rolesFor, type RoleUse } from "./roles.ts";
 
 export const ROLE_DOCS = DELIVERIES.map((delivery) => ({
   delivery,
@@ -80,5 +79,5 @@ function toYaml(object: object): string {
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-if (require.main === module)
+if (import.meta.main)
   for (const { file, delivery } of ROLE_DOCS) writeFileSync(file, roleDoc(delivery));

@@ -1,5 +1,5 @@
-import type { MigrationConfig } from "../../components/config/configSchema";
-import type { MigrationMethod } from "../../components/config/migrationMethod";
+import type { MigrationConfig } from "../../components/config/configSchema.ts";
+import type { MigrationMethod } from "../../components/config/migrationMethod.ts";
 import {
   CLUSTER_READS,
   CONTROLLER_READS,
@@ -7,26 +7,26 @@ import {
   INIT_READS,
   LABEL_PERMISSIONS,
   NAMESPACE_READS,
-} from "./gateReads";
-import { deliveryOf } from "../../components/release/deliveryOf";
+} from "./gateReads.ts";
+import { deliveryOf } from "../../components/release/deliveryOf.ts";
 import {
   ALERT_PERMISSIONS,
   CILIUM_PERMISSIONS,
   samplePermissions,
-} from "../../components/gate/permissions/optionalPermissions";
+} from "../../components/gate/permissions/optionalPermissions.ts";
 import {
   HOME_PERMISSIONS,
   OWNER_PERMISSIONS,
   sourcePermissions,
   RESOURCE_SET_PERMISSIONS,
-} from "../../components/gate/deliveries/flux/ownerPermissions";
-import { CLUSTER, type KubePermission } from "../../components/cluster/permission";
+} from "../../components/gate/deliveries/flux/ownerPermissions.ts";
+import { CLUSTER, type KubePermission } from "../../components/cluster/permission.ts";
 import {
   DIAGNOSIS_PERMISSIONS,
   RESEED_PERMISSIONS,
   PERMISSIONS,
-} from "../../components/gate/permissions/permissions";
-import { ARGO_PERMISSIONS, ARGOCD_PERMISSIONS } from "../../components/release/argocd/argoPermissions";
+} from "../../components/gate/permissions/permissions.ts";
+import { ARGO_PERMISSIONS, ARGOCD_PERMISSIONS } from "../../components/release/argocd/argoPermissions.ts";
 
 const ROLE_NAME = "openbao-raft-migration";
 const API = "rbac.authorization.k8s.io";

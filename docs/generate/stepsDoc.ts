@@ -2,15 +2,15 @@
 // comment of the step's file.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MIGRATION_STAGES } from "../../components/config/configSchema";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { findStepFile, loadStep } from "../../components/steps/loadStep";
-import { passedStep, planSteps } from "../../components/run/plan";
-import { storedName } from "../../components/run/stepInput";
-import type { StepRecord } from "../../components/run/stepRecord";
-import { toMarkdown, pageHeader, links, type Page } from "./markdown";
-import { stepTitle } from "../../components/run/stepTitles";
+import { MIGRATION_STAGES } from "../../components/config/configSchema.ts";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { findStepFile, loadStep } from "../../components/steps/loadStep.ts";
+import { passedStep, planSteps } from "../../components/run/plan.ts";
+import { storedName } from "../../components/run/stepInput.ts";
+import type { StepRecord } from "../../components/run/stepRecord.ts";
+import { toMarkdown, pageHeader, links, type Page } from "./markdown.ts";
+import { stepTitle } from "../../components/run/stepTitles.ts";
 
 export const STEPS_PAGE: Page = {
   name: "steps.md",

@@ -1,16 +1,20 @@
-// Builds dist/, the files that an installed package runs. npm runs this script when it packs the package.
+// Builds dist/, the files that the program runs from. rehearsal/setup.mjs runs this script if a source has changed.
 // Nothing is minified, and a comment above each piece of code names the source file that it came from.
 import { build, type BuildOptions, type OnResolveResult, type Plugin } from "esbuild";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { basename, dirname, join, relative, sep } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { builtFileOf, PROCESSES, SCRIPTS, scriptText, sourceOf } from "../../rehearsal/tools/ownPrograms";
-import { runCommand } from "../../rehearsal/tools/runCommand";
-import { licenseText } from "./licenses";
+import { basename, dirname, join, parse, relative, sep } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { builtFileOf, PROCESSES, SCRIPTS, scriptText, sourceOf } from "../../rehearsal/tools/ownPrograms.ts";
+import { runCommand } from "../../rehearsal/tools/runCommand.ts";
+import { licenseText } from "./licenses.ts";
 
 const DIST = join(PROJECT_ROOT, "dist");
 const load = createRequire(join(PROJECT_ROOT, "package.json"));
+const { digestSources, STAMP_FILE } = load("./components/run/buildStamp.cjs") as {
+  readonly digestSources: () => string;
+  readonly STAMP_FILE: string;
+};
 const { PARTS } = load("./components/run/loadPart.cjs") as {
   readonly PARTS: Readonly<Record<string, string>>;
 };
@@ -27,7 +31,7 @@ const OPTIONS = {
 } as const satisfies BuildOptions;
 
 /** This module is built as a library, because it only selects exports of the Kubernetes client. */
-const KUBERNETES_EXPORTS = "./components/cluster/kubernetesExports";
+const KUBERNETES_EXPORTS = "./components/cluster/kubernetesExports.ts";
 
 /** Lets esbuild leave out the files of the Kubernetes client whose exports are not used. */
 const dropUnusedClientFiles: Plugin = {
@@ -50,7 +54,7 @@ const dropUnusedClientFiles: Plugin = {
 };
 
 function libraryFile(name: string): string {
-  return join(DIST, "libraries", `${basename(name)}.cjs`);
+  return join(DIST, "libraries", `${parse(name).name}.cjs`);
 }
 
 function pathFrom(folder: string, target: string): string {
@@ -69,7 +73,7 @@ function separateLibraries(outfile: string, libraries: Set<string>): Plugin {
         libraries.add(name);
         return { path: pathFrom(dirname(outfile), libraryFile(name)), external: true };
       };
-      plugin.onResolve({ filter: /\/kubernetesExports$/ }, () => useLibrary(KUBERNETES_EXPORTS));
+      plugin.onResolve({ filter: /\/kubernetesExports\.ts$/ }, () => useLibrary(KUBERNETES_EXPORTS));
       plugin.onResolve({ filter: /^[@a-z]/ }, ({ path, kind }) => {
         if (kind === "entry-point") return undefined;
         return isBuiltin(path) || path.startsWith("@pulumi/") ? { path, external: true } : useLibrary(path);
@@ -78,7 +82,10 @@ function separateLibraries(outfile: string, libraries: Set<string>): Plugin {
   };
 }
 
-/** Makes `__dirname` mean the folder of each source file, where the files that it reads are. */
+/**
+ * Makes `import.meta.dirname` mean the folder of each source file, where the files that it reads are. It also gives a
+ * source's own `require` back to esbuild, which then bundles what that loads.
+ */
 function keepSourceFolders(outfile: string): Plugin {
   return {
     name: "keep source folders",
@@ -86,7 +93,10 @@ function keepSourceFolders(outfile: string): Plugin {
       plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const folder = JSON.stringify(pathFrom(dirname(outfile), dirname(path)));
         const expression = `require("node:path").join(__dirname, ${folder})`;
-        return { contents: readFileSync(path, "utf8").replaceAll("__dirname", expression), loader: "ts" };
+        const contents = readFileSync(path, "utf8")
+          .replaceAll("import.meta.dirname", expression)
+          .replace("const require = createRequire(import.meta.url);", "");
+        return { contents, loader: "ts" };
       });
     },
   };
@@ -106,7 +116,9 @@ async function buildOwnCode(source: string, outfile: string, libraries: Set<stri
 
 /** Builds one file of a library and the packages that it needs. */
 async function buildLibrary(name: string): Promise<void> {
-  const contents = `module.exports = require(${JSON.stringify(name)});`;
+  // As in Node, an ES module's default import of this file is all of `module.exports`.
+  const contents = `const library = require(${JSON.stringify(name)});
+module.exports = typeof library.default === "function" ? Object.assign(library.default, library) : library;`;
   const stdin = { contents, resolveDir: PROJECT_ROOT };
   await build({
     ...OPTIONS,
@@ -122,6 +134,8 @@ function writeBuiltFile(file: string, text: string): void {
 }
 
 runCommand(async () => {
+  const digest = digestSources();
+  rmSync(STAMP_FILE, { force: true });
   rmSync(DIST, { recursive: true, force: true });
   const libraries = new Set<string>();
   for (const [part, source] of Object.entries(PARTS))
@@ -133,4 +147,5 @@ runCommand(async () => {
   writeBuiltFile(join(DIST, "LICENSES.txt"), licenseText(withLibraries));
   // npm leaves the lock file at the top of a package out. Scanners and reviewers can read this copy.
   copyFileSync(join(PROJECT_ROOT, "package-lock.json"), join(DIST, "package-lock.json"));
+  writeFileSync(STAMP_FILE, digest);
 });

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 /** Matches esbuild's comment above the code of a package's file, and captures the folder of that package. */
 const PACKAGE_COMMENT = /^\/\/ (\S*node_modules\/(?:@[^/]+\/)?[^/]+)\/\S+$/gm;

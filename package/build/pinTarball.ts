@@ -6,11 +6,11 @@ import { join, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
-import { programVersion } from "../../components/config/programVersion";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { tarEntries } from "../../components/local/tarFile";
-import { runCommand } from "../../rehearsal/tools/runCommand";
-import { pinnedVersions, type LockedPackages } from "./pins";
+import { programVersion } from "../../components/config/programVersion.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { tarEntries } from "../../components/local/tarFile.ts";
+import { runCommand } from "../../rehearsal/tools/runCommand.ts";
+import { pinnedVersions, type LockedPackages } from "./pins.ts";
 
 function withPins(manifest: Buffer): string {
   const lockFile = readFileSync(join(PROJECT_ROOT, "package-lock.json"), "utf8");

@@ -1,10 +1,10 @@
 // The Argo CD Applications with which the source server is installed.
-import { listAt, textAt } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { applicationsIn, ARGO_NAMESPACE, REFRESH } from "../objects/gitOps";
-import { OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces";
-import { isRefreshRequested, type Application } from "../standins/argoCd/argoCd";
+import { listAt, textAt } from "../../components/cluster/fields.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { applicationsIn, ARGO_NAMESPACE, REFRESH } from "../objects/gitOps.ts";
+import { OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { isRefreshRequested, type Application } from "../standins/argoCd/argoCd.ts";
 
 export const SERVER_APPLICATION = "openbao";
 /** The app of apps, which applies the server's Application from Git. */

@@ -1,17 +1,17 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { merged } from "../../components/release/values/mergeValues";
-import type { Log } from "../cluster/run";
-import { APPLICATIONS, ARGO_NAMESPACE } from "../objects/gitOps";
-import { isCreatedByRehearsal } from "../objects/namespaces";
-import { listIfKnown } from "../objects/requests";
-import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
-import { removeApplications } from "../source/removeApplications";
-import { CHART_REPOSITORY, type SourceChart } from "../source/sourceChart";
-import { type ApplyChart, helmApplier, valuesOf } from "../source/sourceServer";
-import { hasRealPart } from "../standins/crds/installCrds";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { merged } from "../../components/release/values/mergeValues.ts";
+import type { Log } from "../cluster/run.ts";
+import { APPLICATIONS, ARGO_NAMESPACE } from "../objects/gitOps.ts";
+import { isCreatedByRehearsal } from "../objects/namespaces.ts";
+import { listIfKnown } from "../objects/requests.ts";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options.ts";
+import { removeApplications } from "../source/removeApplications.ts";
+import { CHART_REPOSITORY, type SourceChart } from "../source/sourceChart.ts";
+import { type ApplyChart, helmApplier, valuesOf } from "../source/sourceServer.ts";
+import { hasRealPart } from "../standins/crds/installCrds.ts";
 import {
   IGNORE_SYNC_POLICY,
   isSynced,
@@ -19,9 +19,9 @@ import {
   SERVER_APPLICATION,
   serverApplication,
   waitForApplication,
-} from "./applications";
-import { installArgoCd, startArgoCd, type LocalArgoCd } from "./controller";
-import { publishForArgoCd } from "./gitRepository";
+} from "./applications.ts";
+import { installArgoCd, startArgoCd, type LocalArgoCd } from "./controller.ts";
+import { publishForArgoCd } from "./gitRepository.ts";
 
 const APPLICATION = `${APPLICATIONS}/${SERVER_APPLICATION}`;
 

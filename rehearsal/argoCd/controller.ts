@@ -5,18 +5,18 @@ import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { connect, isIPv4, Socket } from "node:net";
 import { delimiter, dirname } from "node:path";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { plainEnvironment, tryRun, type Log } from "../cluster/run";
-import { OWN_LABELS } from "../objects/namespaces";
-import { ignoreStatus } from "../objects/requests";
-import { ArgoCdStandIn, DEFINITIONS_FOLDER } from "../standins/argoCd/argoCd";
-import { installCrds } from "../standins/crds/installCrds";
-import { executablesOnPath, locate } from "../tools/locate";
-import { nodeArguments } from "../tools/ownPrograms";
-import { partOf } from "../tools/toolList";
-import { ensureTools, toolPath } from "../tools/tools";
-import type { ProcessSettings } from "./processes";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { plainEnvironment, tryRun, type Log } from "../cluster/run.ts";
+import { OWN_LABELS } from "../objects/namespaces.ts";
+import { ignoreStatus } from "../objects/requests.ts";
+import { ArgoCdStandIn, DEFINITIONS_FOLDER } from "../standins/argoCd/argoCd.ts";
+import { installCrds } from "../standins/crds/installCrds.ts";
+import { executablesOnPath, locate } from "../tools/locate.ts";
+import { nodeArguments } from "../tools/ownPrograms.ts";
+import { partOf } from "../tools/toolList.ts";
+import { ensureTools, toolPath } from "../tools/tools.ts";
+import type { ProcessSettings } from "./processes.ts";
 
 /** An environment variable for this project's tests. With "1", the stand-in serves although the real one could. */
 export const USE_STAND_IN = "OPENBAO_RAFT_MIGRATION_TEST_ARGO_CD_STAND_IN";
@@ -145,8 +145,7 @@ async function startProcesses(
   const program = [process.execPath, ...nodeArguments("argoCd/processes")];
   const PATH = [dirname(toolPath("helm")), plainEnvironment()["PATH"], process.env["PATH"]].join(delimiter);
   const child = spawn("unshare", [...UNSHARE, ...program, JSON.stringify(settings)], {
-    // Node.js resolves tsx from the working directory.
-    cwd: __dirname,
+    cwd: import.meta.dirname,
     env: plainEnvironment({ PATH, KUBECONFIG: kubeconfig }),
     // After Ctrl-C, a running step may still wait for a sync. Argo CD ends when this process does.
     detached: true,

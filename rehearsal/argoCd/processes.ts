@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { openSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import { waitFor } from "../cluster/waitFor";
+import { waitFor } from "../cluster/waitFor.ts";
 
 /** The argument of this program, as JSON. */
 export interface ProcessSettings {

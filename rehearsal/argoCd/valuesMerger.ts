@@ -1,13 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { hasAutoSync } from "../../components/release/argocd/argoApplications";
-import { layerOf, layerPath } from "../../components/release/values/layers";
-import { merged } from "../../components/release/values/mergeValues";
-import { APPLICATIONS } from "../objects/gitOps";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { SERVER_APPLICATION, SYNC_POLICY } from "./applications";
-import { addedServiceValues, replicasLayer } from "../../components/release/values/serviceValues";
+import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { hasAutoSync } from "../../components/release/argocd/argoApplications.ts";
+import { layerOf, layerPath } from "../../components/release/values/layers.ts";
+import { merged } from "../../components/release/values/mergeValues.ts";
+import { APPLICATIONS } from "../objects/gitOps.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { SERVER_APPLICATION, SYNC_POLICY } from "./applications.ts";
+import { addedServiceValues, replicasLayer } from "../../components/release/values/serviceValues.ts";
 
 const POLL_INTERVAL_MS = 1_000;
 

@@ -2,30 +2,30 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { cpus, loadavg } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import { readJournal, isEntryOf } from "../../components/cluster/journal";
-import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../components/config/raftClusterConfig";
-import { statefulSetsPath } from "../../components/cluster/paths";
-import { statefulSetView } from "../../components/cluster/readWorkload";
-import { expectedOutageSeconds, measuredStore } from "../../components/run/expectedOutage";
-import { until } from "../../components/run/until";
-import { cacheDir } from "../tools/cache";
-import { kubeconfigPath, up } from "../cluster/cluster";
-import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild";
-import { endThrowAwayOnSignal } from "../scenarios/interrupt";
-import { leakedPlaces } from "../claims/leaks/leakedPlaces";
-import { readLoadLog, startLoad, type RunningLoad } from "../load/clientLoad";
-import { longestOutage, type LoadLog } from "../load/loadLog";
-import { failureReason } from "../pulumi/errorLines";
-import { runStages } from "../pulumi/runStages";
-import { PulumiStack } from "../pulumi/pulumiStack";
-import { installSource, removeSource } from "../source/install";
-import { unsealOnce } from "../source/sealValues";
-import { OPENBAO_VERSION } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { installCrds } from "../standins/crds/installCrds";
-import { startHelmController } from "../standins/helmController/start";
-import { ensureTools, toolPath } from "../tools/tools";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import { readJournal, isEntryOf } from "../../components/cluster/journal.ts";
+import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../components/config/raftClusterConfig.ts";
+import { statefulSetsPath } from "../../components/cluster/paths.ts";
+import { statefulSetView } from "../../components/cluster/readWorkload.ts";
+import { expectedOutageSeconds, measuredStore } from "../../components/run/expectedOutage.ts";
+import { until } from "../../components/run/until.ts";
+import { cacheDir } from "../tools/cache.ts";
+import { kubeconfigPath, up } from "../cluster/cluster.ts";
+import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild.ts";
+import { endThrowAwayOnSignal } from "../scenarios/interrupt.ts";
+import { leakedPlaces } from "../claims/leaks/leakedPlaces.ts";
+import { readLoadLog, startLoad, type RunningLoad } from "../load/clientLoad.ts";
+import { longestOutage, type LoadLog } from "../load/loadLog.ts";
+import { failureReason } from "../pulumi/errorLines.ts";
+import { runStages } from "../pulumi/runStages.ts";
+import { PulumiStack } from "../pulumi/pulumiStack.ts";
+import { installSource, removeSource } from "../source/install.ts";
+import { unsealOnce } from "../source/sealValues.ts";
+import { OPENBAO_VERSION } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { installCrds } from "../standins/crds/installCrds.ts";
+import { startHelmController } from "../standins/helmController/start.ts";
+import { ensureTools, toolPath } from "../tools/tools.ts";
 import {
   describeLongSteps,
   describeOutageBySteps,
@@ -33,16 +33,16 @@ import {
   describeCopyRate,
   type BenchRow,
   type Measured,
-} from "./benchTable";
-import { migrateByHand, readServerConfig } from "./handMove";
-import { watchPeakMemory } from "./peakMemory";
-import { prepareRepeat } from "./repeatOutage";
-import { rehearseIn, totalSeconds, wholeMigrationTable, type TimedMigration } from "./wholeMigration";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { runCommand } from "../tools/runCommand";
-import { amount } from "../../components/text/text";
-import { distantKubeconfig } from "../cluster/slowLink";
-import { roundTripProblem } from "../options/roundTrip";
+} from "./benchTable.ts";
+import { migrateByHand, readServerConfig } from "./handMove.ts";
+import { watchPeakMemory } from "./peakMemory.ts";
+import { prepareRepeat } from "./repeatOutage.ts";
+import { rehearseIn, totalSeconds, wholeMigrationTable, type TimedMigration } from "./wholeMigration.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { runCommand } from "../tools/runCommand.ts";
+import { amount } from "../../components/text/text.ts";
+import { distantKubeconfig } from "../cluster/slowLink.ts";
+import { roundTripProblem } from "../options/roundTrip.ts";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
   [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]

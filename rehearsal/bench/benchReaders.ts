@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { findReaders } from "../../components/checkout/readers/findReaders";
-import { runCommand } from "../tools/runCommand";
-import { commitFiles } from "./generatedRepository";
+import { findReaders } from "../../components/checkout/readers/findReaders.ts";
+import { runCommand } from "../tools/runCommand.ts";
+import { commitFiles } from "./generatedRepository.ts";
 
 const SIZES = [1_000, 10_000, 100_000];
 const RUNS = 3;

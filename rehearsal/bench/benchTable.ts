@@ -1,5 +1,5 @@
-import { lastDone, type JournalEntry } from "../../components/cluster/journal";
-import type { Outage } from "../load/loadLog";
+import { lastDone, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { Outage } from "../load/loadLog.ts";
 
 /** The measurements for one store size. */
 export interface BenchRow {

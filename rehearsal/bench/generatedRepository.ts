@@ -1,6 +1,6 @@
 // Creates Git repositories for the benchmark and the tests of the search for other readers.
 import { execFileSync } from "node:child_process";
-import { isolatedGitEnv } from "../tools/isolatedGit";
+import { isolatedGitEnv } from "../tools/isolatedGit.ts";
 
 /** A text, a symbolic link, or a list of YAML documents. */
 export type Content = string | { readonly link: string } | readonly unknown[];

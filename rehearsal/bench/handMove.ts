@@ -1,17 +1,17 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { readKeySecret } from "../../components/openbao/keys/keySecret";
-import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
-import { raftConfig } from "../../components/openbao/config/raftConfig";
-import { buildJob, removeJob } from "../../components/jobs/nodeJob";
-import { until } from "../../components/run/until";
-import { KEY_SECRET } from "../objects/names";
-import { SOURCE_NAMESPACE as NS } from "../objects/namespaces";
-import { openBaoInPod } from "../cluster/servers";
-import { scale } from "../../components/server/podControl";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { readKeySecret } from "../../components/openbao/keys/keySecret.ts";
+import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { raftConfig } from "../../components/openbao/config/raftConfig.ts";
+import { buildJob, removeJob } from "../../components/jobs/nodeJob.ts";
+import { until } from "../../components/run/until.ts";
+import { KEY_SECRET } from "../objects/names.ts";
+import { SOURCE_NAMESPACE as NS } from "../objects/namespaces.ts";
+import { openBaoInPod } from "../cluster/servers.ts";
+import { scale } from "../../components/server/podControl.ts";
 
 const RELEASE = "openbao";
 const POD = "openbao-0";
@@ -116,7 +116,7 @@ async function startServer(kube: KubeClient, config: string): Promise<void> {
 async function runBenchJob(kube: KubeClient, script: string): Promise<Readonly<Record<string, unknown>>> {
   const name = `openbao-bench-${script.replace(/\.sh$/, "").toLowerCase()}`;
   const set = await kube.get<V1StatefulSet>(`/apis/apps/v1/namespaces/${NS}/statefulsets/${RELEASE}`);
-  const files = { [script]: readFileSync(join(__dirname, script), "utf8") };
+  const files = { [script]: readFileSync(join(import.meta.dirname, script), "utf8") };
   await removeJob(kube, NS, name);
   await kube.create(
     JOBS,

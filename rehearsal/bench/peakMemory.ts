@@ -1,6 +1,6 @@
 // Watches the memory of OpenBao's servers on the throw-away cluster, whose containers are processes of this machine.
 import { readFileSync } from "node:fs";
-import { commandOf, descendants } from "../tools/processTable";
+import { commandOf, descendants } from "../tools/processTable.ts";
 
 /** The chart starts the server with this config file. The test servers of the program's Jobs have other files. */
 const SERVER = /^[^\0]*bao\0server\0-config=\/tmp\/storageconfig\.hcl/;

@@ -3,17 +3,17 @@
 // the moment before the server was stopped: it deletes the Raft store and rewrites the journal.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { Journal, JOURNAL_NAME, readJournal } from "../../components/cluster/journal";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { leasePath } from "../../components/cluster/lease";
-import { removeJob } from "../../components/jobs/nodeJob";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { outageSteps } from "../../components/run/plan";
-import type { PulumiStack } from "../pulumi/pulumiStack";
-import { SOURCE_NAMESPACE as NS } from "../objects/namespaces";
-import { toolPath } from "../tools/tools";
-import { returnToFileStorage, readServerConfig, writeServerConfig } from "./handMove";
+import { Journal, JOURNAL_NAME, readJournal } from "../../components/cluster/journal.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { leasePath } from "../../components/cluster/lease.ts";
+import { removeJob } from "../../components/jobs/nodeJob.ts";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import { outageSteps } from "../../components/run/plan.ts";
+import type { PulumiStack } from "../pulumi/pulumiStack.ts";
+import { SOURCE_NAMESPACE as NS } from "../objects/namespaces.ts";
+import { toolPath } from "../tools/tools.ts";
+import { returnToFileStorage, readServerConfig, writeServerConfig } from "./handMove.ts";
 
 const JOURNAL = `/api/v1/namespaces/${NS}/configmaps/${JOURNAL_NAME}`;
 const OUTAGE_STEPS = ["stop", ...outageSteps(MIGRATION_METHODS.migrate).map(({ id }) => id)];

@@ -4,8 +4,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { trackRun } from "../pulumi/pulumiRuns";
-import type { RunReport } from "../report/runReport";
+import { trackRun } from "../pulumi/pulumiRuns.ts";
+import type { RunReport } from "../report/runReport.ts";
 
 /** The project's goal for a whole migration, from the first preview to the end of stage land. */
 const GOAL_SECONDS = 180;
@@ -24,7 +24,7 @@ export interface TimedMigration {
 export async function rehearseIn(checkout: string, roundTripMs = 0): Promise<TimedMigration> {
   // Version 1.0.0 does not have this option.
   const flags = roundTripMs === 0 ? [] : ["--round-trip", String(roundTripMs)];
-  const child = spawn(process.execPath, ["--import", "tsx", "rehearsal/rehearse.ts", ...flags], {
+  const child = spawn(process.execPath, ["rehearsal/rehearse.ts", ...flags], {
     cwd: checkout,
     stdio: ["ignore", "pipe", "pipe"],
     detached: true,

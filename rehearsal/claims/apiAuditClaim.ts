@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
-import type { BaoSession } from "../source/baoSession";
-import { runScript, type Shell } from "../source/podShell";
-import type { Claim } from "./claim";
+import type { BaoSession } from "../source/baoSession.ts";
+import { runScript, type Shell } from "../source/podShell.ts";
+import type { Claim } from "./claim.ts";
 
 /** The active server, and the file that its audit device must write. */
 export interface AuditedLeader {

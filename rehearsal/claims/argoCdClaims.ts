@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { refresh, SERVER_APPLICATION, SYNC_POLICY } from "../argoCd/applications";
-import type { Claim } from "./claim";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { refresh, SERVER_APPLICATION, SYNC_POLICY } from "../argoCd/applications.ts";
+import type { Claim } from "./claim.ts";
 
 /**
  * Checks Argo CD's own comparison, because Helm stores no revision for what Argo CD applies.

@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from "node:util";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { hasAutoSync } from "../../components/release/argocd/argoApplications";
-import { isSynced, PARENT_APPLICATION, refresh, SERVER_APPLICATION } from "../argoCd/applications";
-import { commitsIn } from "../argoCd/gitRepository";
-import { hasBranch, squashMerge } from "../flux/reviewedRepository";
-import { APPLICATIONS } from "../objects/gitOps";
-import type { PulumiRun } from "../pulumi/pulumiStack";
-import type { Application } from "../standins/argoCd/argoCd";
-import { syncedClaim } from "./argoCdClaims";
-import type { Claim } from "./claim";
-import { readServerPods } from "./driftClaims";
-import { LANDED_BRANCH } from "./landedClaims";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { hasAutoSync } from "../../components/release/argocd/argoApplications.ts";
+import { isSynced, PARENT_APPLICATION, refresh, SERVER_APPLICATION } from "../argoCd/applications.ts";
+import { commitsIn } from "../argoCd/gitRepository.ts";
+import { hasBranch, squashMerge } from "../flux/reviewedRepository.ts";
+import { APPLICATIONS } from "../objects/gitOps.ts";
+import type { PulumiRun } from "../pulumi/pulumiStack.ts";
+import type { Application } from "../standins/argoCd/argoCd.ts";
+import { syncedClaim } from "./argoCdClaims.ts";
+import type { Claim } from "./claim.ts";
+import { readServerPods } from "./driftClaims.ts";
+import { LANDED_BRANCH } from "./landedClaims.ts";
 
 /**
  * Simulates the person who reviews the one commit of a migration with `delivery: argocd`, and checks Argo CD

@@ -1,11 +1,11 @@
-import { at } from "../../components/cluster/fields";
-import { plaintextOf, type TransitEvent } from "../load/client/encryption";
-import { FILE_SERVER } from "../load/client/leader";
-import { acknowledgedBetween, type LoadLog } from "../load/loadLog";
-import type { Window } from "../load/lostByRollback";
-import type { BaoSession } from "../source/baoSession";
-import { inParallel } from "../source/inParallel";
-import type { Claim } from "./claim";
+import { at } from "../../components/cluster/fields.ts";
+import { plaintextOf, type TransitEvent } from "../load/client/encryption.ts";
+import { FILE_SERVER } from "../load/client/leader.ts";
+import { acknowledgedBetween, type LoadLog } from "../load/loadLog.ts";
+import type { Window } from "../load/lostByRollback.ts";
+import type { BaoSession } from "../source/baoSession.ts";
+import { inParallel } from "../source/inParallel.ts";
+import type { Claim } from "./claim.ts";
 
 const LANES = 8;
 /**

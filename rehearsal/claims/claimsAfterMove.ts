@@ -1,20 +1,20 @@
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { JournalEntry } from "../../components/cluster/journal";
-import type { LoadLog } from "../load/loadLog";
-import { servedClaim } from "./servedClaim";
-import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
-import { includesStage } from "../options/lastStage";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import type { ArgoCdKind } from "../argoCd/chartApplier";
-import { syncedClaim } from "./argoCdClaims";
-import { unreviewedClaims } from "./driftClaims";
-import { cleanupClaims } from "./cleanupClaims";
-import { fileStorageClaims, keepsFileStorage } from "./fileStorageClaim";
-import { landedClaims, alertClaim, otherClusterClaim } from "./landedClaims";
-import type { ArgoCdReview } from "./argoCdReview";
-import type { FluxReview } from "./fluxReview";
-import type { Claim } from "./claim";
-import { handedBackClaim } from "./handedBackClaim";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { JournalEntry } from "../../components/cluster/journal.ts";
+import type { LoadLog } from "../load/loadLog.ts";
+import { servedClaim } from "./servedClaim.ts";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options.ts";
+import { includesStage } from "../options/lastStage.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import type { ArgoCdKind } from "../argoCd/chartApplier.ts";
+import { syncedClaim } from "./argoCdClaims.ts";
+import { unreviewedClaims } from "./driftClaims.ts";
+import { cleanupClaims } from "./cleanupClaims.ts";
+import { fileStorageClaims, keepsFileStorage } from "./fileStorageClaim.ts";
+import { landedClaims, alertClaim, otherClusterClaim } from "./landedClaims.ts";
+import type { ArgoCdReview } from "./argoCdReview.ts";
+import type { FluxReview } from "./fluxReview.ts";
+import type { Claim } from "./claim.ts";
+import { handedBackClaim } from "./handedBackClaim.ts";
 
 export interface AfterMigration {
   readonly options: RehearsalOptions;

@@ -1,13 +1,13 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Facts } from "../../components/cluster/stepFacts";
-import { readJournal, isEntryOf, lastDone } from "../../components/cluster/journal";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { volumeFolder } from "../cluster/claimVolume";
-import { FENCE, fenceClaim } from "./fileStorageClaim";
-import type { Claim } from "./claim";
-import { dataClaim, type SourceNames } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { Facts } from "../../components/cluster/stepFacts.ts";
+import { readJournal, isEntryOf, lastDone } from "../../components/cluster/journal.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { volumeFolder } from "../cluster/claimVolume.ts";
+import { FENCE, fenceClaim } from "./fileStorageClaim.ts";
+import type { Claim } from "./claim.ts";
+import { dataClaim, type SourceNames } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 
 /** Folders that file storage always has at its root. */
 const FILE_STORAGE = ["core", "logical", "sys"];

@@ -7,22 +7,22 @@ import {
   lastDone,
   isEntryOf,
   type JournalEntry,
-} from "../../components/cluster/journal";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { deliveryInfo } from "../../components/release/deliveryInfo";
-import type { ReleaseName } from "../../components/release/release";
+} from "../../components/cluster/journal.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { deliveryInfo } from "../../components/release/deliveryInfo.ts";
+import type { ReleaseName } from "../../components/release/release.ts";
 import {
   differenceLine,
   valueDifferences,
   type ValueDifference,
-} from "../../components/release/values/valueDifferences";
-import { standaloneConfig } from "../../components/openbao/config/targetValues";
-import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
-import { LANDED_BRANCH } from "./landedClaims";
-import type { RehearsalOptions } from "../options/options";
-import type { Claim } from "./claim";
-import { PLATFORM_NAMES, type SourceNames } from "../objects/names";
+} from "../../components/release/values/valueDifferences.ts";
+import { standaloneConfig } from "../../components/openbao/config/targetValues.ts";
+import { SERVICE_VALUES } from "../../components/release/values/serviceValues.ts";
+import { LANDED_BRANCH } from "./landedClaims.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import type { Claim } from "./claim.ts";
+import { PLATFORM_NAMES, type SourceNames } from "../objects/names.ts";
 import {
   HELM_RELEASE_FILE,
   OVERLAY_FILES,
@@ -30,15 +30,15 @@ import {
   substitute,
   VALUES_FILE,
   VARIABLES_FILE,
-} from "../source/platformFiles";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { helmReleasePath } from "../source/sourceServer";
-import { detectDrift, manifestTexts } from "../standins/helmController/detectDrift";
-import { decodeRelease, type StoredRelease } from "../standins/helmController/releaseStorage";
-import { isolatedGitEnv } from "../tools/isolatedGit";
-import { usesDelivery } from "../../components/config/deliveryConfig";
-import { mergedChanges } from "../../components/release/values/mergeValues";
-import { OWNED_VALUES } from "../../components/chart/modes";
+} from "../source/platformFiles.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { helmReleasePath } from "../source/sourceServer.ts";
+import { detectDrift, manifestTexts } from "../standins/helmController/detectDrift.ts";
+import { decodeRelease, type StoredRelease } from "../standins/helmController/releaseStorage.ts";
+import { isolatedGitEnv } from "../tools/isolatedGit.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
+import { mergedChanges } from "../../components/release/values/mergeValues.ts";
+import { OWNED_VALUES } from "../../components/chart/modes.ts";
 
 const PODS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
 

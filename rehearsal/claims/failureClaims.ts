@@ -1,8 +1,8 @@
-import { lastDone, type JournalEntry } from "../../components/cluster/journal";
-import type { Failure } from "../failures/failures";
-import { LIMIT_MS, servedAgainMs, type ObservedFailure } from "../failures/observeFailure";
-import { longestOutage, ofClients, type LoadLog } from "../load/loadLog";
-import type { Claim } from "./claim";
+import { lastDone, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { Failure } from "../failures/failures.ts";
+import { LIMIT_MS, servedAgainMs, type ObservedFailure } from "../failures/observeFailure.ts";
+import { longestOutage, ofClients, type LoadLog } from "../load/loadLog.ts";
+import type { Claim } from "./claim.ts";
 
 /** Checks that every write which was acknowledged before, during or after a failure is readable. */
 export function keptWritesClaim({ event }: Failure, { acknowledged }: ObservedFailure): Claim {

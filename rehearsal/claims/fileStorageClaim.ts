@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto";
 import { existsSync, lstatSync, readdirSync, readFileSync, type Dirent } from "node:fs";
 import { join } from "node:path";
-import type { Facts } from "../../components/cluster/stepFacts";
-import { readJournal, lastDone } from "../../components/cluster/journal";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { volumeFolder } from "../cluster/claimVolume";
-import { setAsideAt } from "../load/lostByRollback";
-import type { RehearsalOptions } from "../options/options";
-import type { Claim } from "./claim";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { dataClaim, type SourceNames } from "../objects/names";
-import { USER_NAMES } from "../source/userFiles";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { Facts } from "../../components/cluster/stepFacts.ts";
+import { readJournal, lastDone } from "../../components/cluster/journal.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { volumeFolder } from "../cluster/claimVolume.ts";
+import { setAsideAt } from "../load/lostByRollback.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import type { Claim } from "./claim.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { dataClaim, type SourceNames } from "../objects/names.ts";
+import { USER_NAMES } from "../source/userFiles.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 
 /**
  * Names at the root of the volume that belong to Raft, to this program, to the file system or to the user, and not

@@ -1,14 +1,14 @@
 // Checks that a rollback has returned a source server on Raft to the values that it had before the migration.
 import { isDeepStrictEqual } from "node:util";
-import { at, nameOf } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { configMapsPath, statefulSetsPath } from "../../components/cluster/paths";
-import { readRelease } from "../../components/release/releaseReader";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import type { RehearsalOptions } from "../options/options";
-import { sourceRelease } from "../source/platformFiles";
-import type { Claim } from "./claim";
+import { at, nameOf } from "../../components/cluster/fields.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { configMapsPath, statefulSetsPath } from "../../components/cluster/paths.ts";
+import { readRelease } from "../../components/release/releaseReader.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { sourceRelease } from "../source/platformFiles.ts";
+import type { Claim } from "./claim.ts";
 
 /** The Helm values and what the chart has rendered from them, by the name that the report gives each part. */
 export type Installed = Readonly<Record<string, unknown>>;

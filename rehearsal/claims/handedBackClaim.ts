@@ -1,12 +1,12 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { statefulSetsPath } from "../../components/cluster/paths";
-import { usesDelivery } from "../../components/config/deliveryConfig";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import type { RehearsalOptions } from "../options/options";
-import { helmReleasePath } from "../source/sourceServer";
-import type { Claim } from "./claim";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../components/cluster/paths.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { helmReleasePath } from "../source/sourceServer.ts";
+import type { Claim } from "./claim.ts";
 
 const OURS = /^(openbao-raft-migration|pulumi\.com\/)/;
 

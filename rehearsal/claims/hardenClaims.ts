@@ -1,14 +1,14 @@
-import type { Facts } from "../../components/cluster/stepFacts";
-import type { SealStatus } from "../../components/openbao/openBaoStatus";
-import { longestOutage, type LoadLog } from "../load/loadLog";
-import type { AcknowledgedCheck } from "../load/verifyAcknowledged";
-import type { Claim } from "./claim";
-import type { Hardening, SourceSeal } from "../options/seal";
-import { readsClaim } from "./readsClaim";
-import { noChangeClaim } from "./runClaims";
-import { failureReason } from "../pulumi/errorLines";
-import type { PulumiRun } from "../pulumi/pulumiStack";
-import { summaryOf } from "../pulumi/runStages";
+import type { Facts } from "../../components/cluster/stepFacts.ts";
+import type { SealStatus } from "../../components/openbao/openBaoStatus.ts";
+import { longestOutage, type LoadLog } from "../load/loadLog.ts";
+import type { AcknowledgedCheck } from "../load/verifyAcknowledged.ts";
+import type { Claim } from "./claim.ts";
+import type { Hardening, SourceSeal } from "../options/seal.ts";
+import { readsClaim } from "./readsClaim.ts";
+import { noChangeClaim } from "./runClaims.ts";
+import { failureReason } from "../pulumi/errorLines.ts";
+import type { PulumiRun } from "../pulumi/pulumiStack.ts";
+import { summaryOf } from "../pulumi/runStages.ts";
 
 /**
  * The longest acceptable wait for a change of leader. Clients were measured to wait up to 2.8 s, and the rest

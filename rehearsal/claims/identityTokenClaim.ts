@@ -1,9 +1,9 @@
-import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../components/cluster/journal";
-import type { IdentityCheck } from "../load/client/identityToken";
-import { FILE_SERVER } from "../load/client/leader";
-import { acknowledgedBetween, type LoadLog } from "../load/loadLog";
-import { ROOT_ISSUER } from "../source/identityTokens";
-import type { Claim } from "./claim";
+import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { IdentityCheck } from "../load/client/identityToken.ts";
+import { FILE_SERVER } from "../load/client/leader.ts";
+import { acknowledgedBetween, type LoadLog } from "../load/loadLog.ts";
+import { ROOT_ISSUER } from "../source/identityTokens.ts";
+import type { Claim } from "./claim.ts";
 
 /**
  * While OpenBao acknowledges this many writes, the client has enough time for a check. A leader that is replaced

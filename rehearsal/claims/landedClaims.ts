@@ -2,15 +2,15 @@ import { execFile } from "node:child_process";
 import { posix } from "node:path";
 import { isDeepStrictEqual, promisify } from "node:util";
 import { parse } from "yaml";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { amount } from "../../components/text/text";
-import type { Claim } from "./claim";
-import { BASE_FOLDER, LOCAL_FOLDERS, OVERLAY_FILES } from "../source/platformFiles";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import type { SourceNames } from "../objects/names";
-import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts";
-import { isolatedGitEnv } from "../tools/isolatedGit";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { amount } from "../../components/text/text.ts";
+import type { Claim } from "./claim.ts";
+import { BASE_FOLDER, LOCAL_FOLDERS, OVERLAY_FILES } from "../source/platformFiles.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import type { SourceNames } from "../objects/names.ts";
+import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts.ts";
+import { isolatedGitEnv } from "../tools/isolatedGit.ts";
 
 /** The Git branch to which the migration commits the new Helm values and policies (in stage land). */
 export const LANDED_BRANCH = "openbao-raft";

@@ -1,9 +1,9 @@
-import { isAcknowledged } from "../load/client/changes";
-import { checkLedger } from "../load/ledger";
-import type { LoadLog } from "../load/loadLog";
-import type { Window } from "../load/lostByRollback";
-import type { BaoSession } from "../source/baoSession";
-import type { Claim } from "./claim";
+import { isAcknowledged } from "../load/client/changes.ts";
+import { checkLedger } from "../load/ledger.ts";
+import type { LoadLog } from "../load/loadLog.ts";
+import type { Window } from "../load/lostByRollback.ts";
+import type { BaoSession } from "../source/baoSession.ts";
+import type { Claim } from "./claim.ts";
 
 const SHOWN = 3;
 /** The client repeats a change until it is acknowledged. After this many failures in a row, it counts as stuck. */

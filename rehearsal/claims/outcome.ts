@@ -1,6 +1,6 @@
-import type { Facts } from "../../components/cluster/stepFacts";
-import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
-import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { Facts } from "../../components/cluster/stepFacts.ts";
+import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import {
   readJournal,
   isEntryOf,
@@ -8,41 +8,41 @@ import {
   type JournalEntry,
   type EntryKind,
   type KnownStepId,
-} from "../../components/cluster/journal";
-import { parseEvidence } from "../../components/run/evidence/evidence";
-import { countUnseals } from "../../components/server/unseal/doubleUnseal";
+} from "../../components/cluster/journal.ts";
+import { parseEvidence } from "../../components/run/evidence/evidence.ts";
+import { countUnseals } from "../../components/server/unseal/doubleUnseal.ts";
 import {
   raftPeers,
   sealStatus,
   type RaftPeer,
   type SealStatus,
-} from "../../components/openbao/openBaoStatus";
-import { longestOutage, summarise, type LoadLog } from "../load/loadLog";
-import { serverLog, withServers, findActiveServer } from "../cluster/servers";
+} from "../../components/openbao/openBaoStatus.ts";
+import { longestOutage, summarise, type LoadLog } from "../load/loadLog.ts";
+import { serverLog, withServers, findActiveServer } from "../cluster/servers.ts";
 import {
   onRaftBetween,
   sinceSnapshot,
   splitLost,
   type LostWrites,
   type Window,
-} from "../load/lostByRollback";
-import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
-import type { RehearsalOptions } from "../options/options";
-import { finalServers, includesStage } from "../options/lastStage";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import type { SourceContent } from "../source/content";
-import { spellCount } from "../objects/names";
-import { ONE_KEY, type SourceSeal } from "../options/seal";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { readSourceRootToken } from "../source/tokens";
-import { verifySource } from "../source/verifySource";
-import { readTls, tlsClaims, type TlsView } from "./tlsClaims";
-import { baoSession } from "../source/baoSession";
-import { ledgerClaims } from "./ledgerClaims";
-import { readsClaim } from "./readsClaim";
-import { rollbackClaim } from "./rollbackClaim";
-import type { Claim } from "./claim";
-import { noChangeClaim } from "./runClaims";
+} from "../load/lostByRollback.ts";
+import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { finalServers, includesStage } from "../options/lastStage.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import type { SourceContent } from "../source/content.ts";
+import { spellCount } from "../objects/names.ts";
+import { ONE_KEY, type SourceSeal } from "../options/seal.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import { verifySource } from "../source/verifySource.ts";
+import { readTls, tlsClaims, type TlsView } from "./tlsClaims.ts";
+import { baoSession } from "../source/baoSession.ts";
+import { ledgerClaims } from "./ledgerClaims.ts";
+import { readsClaim } from "./readsClaim.ts";
+import { rollbackClaim } from "./rollbackClaim.ts";
+import type { Claim } from "./claim.ts";
+import { noChangeClaim } from "./runClaims.ts";
 
 /** The end state of a migration, as the rehearsal reads it independently of the program. */
 export interface Outcome {

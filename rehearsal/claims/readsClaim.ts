@@ -1,6 +1,6 @@
-import type { Attempt, LoadLog } from "../load/loadLog";
-import { splitLost, type Window } from "../load/lostByRollback";
-import type { Claim } from "./claim";
+import type { Attempt, LoadLog } from "../load/loadLog.ts";
+import { splitLost, type Window } from "../load/lostByRollback.ts";
+import type { Claim } from "./claim.ts";
 
 export interface ReadsScope {
   /** Begins the claim, as in "during stage harden". @default none: the claim is about the migration */

@@ -1,20 +1,20 @@
 import { createHash } from "node:crypto";
-import { keyBackupName } from "../../components/openbao/keys/keySecretWriter";
-import { readKeySecret, type KeySecretContent } from "../../components/openbao/keys/keySecret";
-import { raftPeers } from "../../components/openbao/openBaoStatus";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { readSopsKeyFile } from "../../components/checkout/sopsKeyFile";
-import { noChangeClaim } from "./runClaims";
-import { LANDED_BRANCH } from "./landedClaims";
-import type { RehearsalOptions } from "../options/options";
-import type { Claim } from "./claim";
-import { KEY_SECRET, spellCount } from "../objects/names";
-import { KEY_FILE } from "../source/sopsCheckout";
-import { REBUILT } from "../source/reseedJob";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { clusterIdOf, withServers, findActiveServer } from "../cluster/servers";
-import { withIsolatedGit } from "../tools/isolatedGit";
-import { reveal, type Concealed } from "../../components/openbao/keys/concealed";
+import { keyBackupName } from "../../components/openbao/keys/keySecretWriter.ts";
+import { readKeySecret, type KeySecretContent } from "../../components/openbao/keys/keySecret.ts";
+import { raftPeers } from "../../components/openbao/openBaoStatus.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { readSopsKeyFile } from "../../components/checkout/sopsKeyFile.ts";
+import { noChangeClaim } from "./runClaims.ts";
+import { LANDED_BRANCH } from "./landedClaims.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import type { Claim } from "./claim.ts";
+import { KEY_SECRET, spellCount } from "../objects/names.ts";
+import { KEY_FILE } from "../source/sopsCheckout.ts";
+import { REBUILT } from "../source/reseedJob.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { clusterIdOf, withServers, findActiveServer } from "../cluster/servers.ts";
+import { withIsolatedGit } from "../tools/isolatedGit.ts";
+import { reveal, type Concealed } from "../../components/openbao/keys/concealed.ts";
 
 /**
  * Checks the result of the migration method reseed, which starts with an empty store: the Raft cluster, the

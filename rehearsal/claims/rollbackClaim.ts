@@ -1,5 +1,5 @@
-import { isEntryOf, type JournalEntry } from "../../components/cluster/journal";
-import type { Claim } from "./claim";
+import { isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { Claim } from "./claim.ts";
 
 /**
  * Checks that a rollback lost nothing, according to step rollback-compare. That step compares OpenBao's

@@ -1,5 +1,5 @@
-import { isEntryOf, type JournalEntry } from "../../components/cluster/journal";
-import type { Claim } from "./claim";
+import { isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { Claim } from "./claim.ts";
 
 /** The most rounds that a migration to three nodes may take. Each further node may take two more. */
 const MOST_ROUNDS = 6;

@@ -1,5 +1,5 @@
-import type { StageFailed } from "../pulumi/runStages";
-import type { Claim } from "./claim";
+import type { StageFailed } from "../pulumi/runStages.ts";
+import type { Claim } from "./claim.ts";
 
 /**
  * Returns the first assertion of every report, that every stage passed. Without this assertion, an aborted

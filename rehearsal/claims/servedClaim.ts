@@ -1,7 +1,7 @@
-import { ROLLBACK_END, isEntryOf, type JournalEntry } from "../../components/cluster/journal";
-import type { Claim } from "./claim";
-import { pausedMs, type LoadLog } from "../load/loadLog";
-import { stopTimeMs } from "../load/stopTime";
+import { ROLLBACK_END, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { Claim } from "./claim.ts";
+import { pausedMs, type LoadLog } from "../load/loadLog.ts";
+import { stopTimeMs } from "../load/stopTime.ts";
 
 /**
  * The longest acceptable gap in writes when the Ingress switches to a new Service. kube-proxy needs a second

@@ -1,11 +1,11 @@
-import { OpenBaoUnreachable } from "../../components/openbao/openBaoClient";
-import { health } from "../../components/openbao/openBaoStatus";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import type { Claim } from "./claim";
-import type { SourceNames } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { type ConnectionSettings, TLS_CA_FILE, withServer } from "../cluster/servers";
+import { OpenBaoUnreachable } from "../../components/openbao/openBaoClient.ts";
+import { health } from "../../components/openbao/openBaoStatus.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import type { Claim } from "./claim.ts";
+import type { SourceNames } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { type ConnectionSettings, TLS_CA_FILE, withServer } from "../cluster/servers.ts";
 
 const CONFIG_MAPS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/configmaps`;
 

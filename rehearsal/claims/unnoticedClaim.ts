@@ -1,9 +1,9 @@
-import { deliveryInfo } from "../../components/release/deliveryInfo";
-import { failedRequests, type LoadLog } from "../load/loadLog";
-import type { RehearsalOptions } from "../options/options";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import type { StageRun } from "../pulumi/runStages";
-import type { Claim } from "./claim";
+import { deliveryInfo } from "../../components/release/deliveryInfo.ts";
+import { failedRequests, type LoadLog } from "../load/loadLog.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import type { StageRun } from "../pulumi/runStages.ts";
+import type { Claim } from "./claim.ts";
 
 type Started = Pick<StageRun, "name" | "startedAt">;
 

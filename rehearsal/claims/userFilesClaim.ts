@@ -1,6 +1,6 @@
-import { amount } from "../../components/text/text";
-import type { UserFiles } from "../source/userFiles";
-import type { Claim } from "./claim";
+import { amount } from "../../components/text/text.ts";
+import type { UserFiles } from "../source/userFiles.ts";
+import type { Claim } from "./claim.ts";
 
 /**
  * Compares the user's files with what they were before the migration. It shows only top-level names, because the files

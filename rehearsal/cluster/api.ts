@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
-import { API_PORT, HOST_ADDRESS } from "./layout";
-import { pkiFile } from "./pki";
+import { API_PORT, HOST_ADDRESS } from "./layout.ts";
+import { pkiFile } from "./pki.ts";
 
 /**
  * A minimal Kubernetes API client for starting the rehearsal cluster. It loads faster than the full client

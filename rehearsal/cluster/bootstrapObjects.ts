@@ -1,5 +1,5 @@
-import { COREDNS_IMAGE } from "./imageSpecs";
-import { CLUSTER_DOMAIN, DNS_ADDRESS, SMALL_STORAGE_CLASS } from "./layout";
+import { COREDNS_IMAGE } from "./imageSpecs.ts";
+import { CLUSTER_DOMAIN, DNS_ADDRESS, SMALL_STORAGE_CLASS } from "./layout.ts";
 
 /** A Kubernetes object and the API path at which it is applied. */
 export interface BootstrapObject {

@@ -1,32 +1,32 @@
 import { existsSync } from "node:fs";
-import { Api } from "./api";
-import { bootstrapObjects } from "./bootstrapObjects";
-import { clusterPids, makeCgroups } from "./cgroups";
+import { Api } from "./api.ts";
+import { bootstrapObjects } from "./bootstrapObjects.ts";
+import { clusterPids, makeCgroups } from "./cgroups.ts";
 import {
   apiServerSpec,
   controllerManagerSpec,
   etcdSpec,
   schedulerSpec,
   writeControlPlaneFiles,
-} from "./controlPlane";
-import { listensForDevicePlugins } from "./devicePluginSocket";
-import { allNodesReady, apiIsReady, dnsAnswers } from "./health";
-import { buildImage, importImage, type BuiltImage } from "./images";
-import { COREDNS_IMAGE, imageSpecs, PAUSE_IMAGE, workloadImages } from "./imageSpecs";
-import { recordMachine } from "./kernelSettings";
-import { componentKubeconfig, writeKubeconfigs } from "./kubeconfigs";
-import { nodeLayouts, type NodeLayout } from "./layout";
-import { makeNetwork, networkExists, networkLeftovers } from "./network";
-import { containerdSocket, writeNodeFiles, containerdSpec, kubeletSpec, kubeProxySpec } from "./nodeFiles";
-import { makePki, RUNNER } from "./pki";
-import { isAlive, isRunning, logTail, startProcess, stopProcess, type ProcessSpec } from "./processes";
-import { run, type Log } from "./run";
-import { clearReady, isReady, standInSpecs } from "./standIns";
-import { currentBootId, emptyState, nodesOf, readState, writeState, type ClusterState } from "./state";
-import { removeCluster } from "./teardown";
-import type { OpenBaoBuild } from "./openBaoBuild";
-import { toolPath } from "../tools/tools";
-import { GiveUp, waitFor } from "./waitFor";
+} from "./controlPlane.ts";
+import { listensForDevicePlugins } from "./devicePluginSocket.ts";
+import { allNodesReady, apiIsReady, dnsAnswers } from "./health.ts";
+import { buildImage, importImage, type BuiltImage } from "./images.ts";
+import { COREDNS_IMAGE, imageSpecs, PAUSE_IMAGE, workloadImages } from "./imageSpecs.ts";
+import { recordMachine } from "./kernelSettings.ts";
+import { componentKubeconfig, writeKubeconfigs } from "./kubeconfigs.ts";
+import { nodeLayouts, type NodeLayout } from "./layout.ts";
+import { makeNetwork, networkExists, networkLeftovers } from "./network.ts";
+import { containerdSocket, writeNodeFiles, containerdSpec, kubeletSpec, kubeProxySpec } from "./nodeFiles.ts";
+import { makePki, RUNNER } from "./pki.ts";
+import { isAlive, isRunning, logTail, startProcess, stopProcess, type ProcessSpec } from "./processes.ts";
+import { run, type Log } from "./run.ts";
+import { clearReady, isReady, standInSpecs } from "./standIns.ts";
+import { currentBootId, emptyState, nodesOf, readState, writeState, type ClusterState } from "./state.ts";
+import { removeCluster } from "./teardown.ts";
+import type { OpenBaoBuild } from "./openBaoBuild.ts";
+import { toolPath } from "../tools/tools.ts";
+import { GiveUp, waitFor } from "./waitFor.ts";
 
 /** The images that the cluster's own pods need. They are imported before the kubelet starts. */
 const FIRST_IMAGES = [PAUSE_IMAGE, COREDNS_IMAGE];

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CGROUP, nodeLayouts, SYSTEM_CGROUP } from "./layout";
-import { waitFor } from "./waitFor";
+import { CGROUP, nodeLayouts, SYSTEM_CGROUP } from "./layout.ts";
+import { waitFor } from "./waitFor.ts";
 
 const ROOT = "/sys/fs/cgroup";
 /** The files that must be filled in before a process can join a new cpuset cgroup (cgroup v1 only). */

@@ -1,7 +1,7 @@
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from "@kubernetes/client-node";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 
 /**
  * Returns the PersistentVolume that is bound to a PersistentVolumeClaim in the source server's namespace.

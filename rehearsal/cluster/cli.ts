@@ -1,5 +1,5 @@
-import { down, kubeconfigPath, status, up, type ClusterStatus } from "./cluster";
-import { runCommand } from "../tools/runCommand";
+import { down, kubeconfigPath, status, up, type ClusterStatus } from "./cluster.ts";
+import { runCommand } from "../tools/runCommand.ts";
 
 const USAGE = `Usage: npm run cluster -- up | status | down
   up      starts the disposable three-node Kubernetes cluster, or repairs it

@@ -1,22 +1,22 @@
 import { existsSync } from "node:fs";
-import { kubeClient } from "../../components/cluster/kubeClient";
-import { KubeConfig } from "../../components/cluster/kubernetesLibrary";
-import { cacheDir } from "../tools/cache";
-import { uncordonFaultNodes, healMachine, removeFullDisks } from "./healMachine";
-import { toolOf, type OpenBaoBuild } from "./openBaoBuild";
-import { takeLock } from "../tools/lock";
-import { ensureTools } from "../tools/tools";
-import { Api } from "./api";
-import { bringUp, clusterSpecs } from "./bringUp";
-import { apiIsReady, dnsAnswers, listPods, readyNodes, type PodStatus } from "./health";
-import { DEFAULT_BUILDS } from "./imageSpecs";
-import { clusterDir, HOST_ADDRESS, kubeconfigPath } from "./layout";
-import { isAlive } from "./processes";
-import type { Log } from "./run";
-import { nodesOf, readState, type ClusterState } from "./state";
-import { removeCluster } from "./teardown";
+import { kubeClient } from "../../components/cluster/kubeClient.ts";
+import { KubeConfig } from "../../components/cluster/kubernetesLibrary.ts";
+import { cacheDir } from "../tools/cache.ts";
+import { uncordonFaultNodes, healMachine, removeFullDisks } from "./healMachine.ts";
+import { toolOf, type OpenBaoBuild } from "./openBaoBuild.ts";
+import { takeLock } from "../tools/lock.ts";
+import { ensureTools } from "../tools/tools.ts";
+import { Api } from "./api.ts";
+import { bringUp, clusterSpecs } from "./bringUp.ts";
+import { apiIsReady, dnsAnswers, listPods, readyNodes, type PodStatus } from "./health.ts";
+import { DEFAULT_BUILDS } from "./imageSpecs.ts";
+import { clusterDir, HOST_ADDRESS, kubeconfigPath } from "./layout.ts";
+import { isAlive } from "./processes.ts";
+import type { Log } from "./run.ts";
+import { nodesOf, readState, type ClusterState } from "./state.ts";
+import { removeCluster } from "./teardown.ts";
 
-export { auditLogPath, kubeconfigPath, volumesDir } from "./layout";
+export { auditLogPath, kubeconfigPath, volumesDir } from "./layout.ts";
 
 /** The state of the rehearsal cluster, as reported by `status`. */
 export interface ClusterStatus {

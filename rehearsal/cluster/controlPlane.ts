@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { stringify } from "yaml";
-import { toolPath } from "../tools/tools";
-import { componentKubeconfig } from "./kubeconfigs";
+import { toolPath } from "../tools/tools.ts";
+import { componentKubeconfig } from "./kubeconfigs.ts";
 import {
   API_PORT,
   auditLogPath,
@@ -11,9 +11,9 @@ import {
   ETCD_PEER_URL,
   HOST_ADDRESS,
   SERVICE_CIDR,
-} from "./layout";
-import { pkiFile } from "./pki";
-import type { ProcessSpec } from "./processes";
+} from "./layout.ts";
+import { pkiFile } from "./pki.ts";
+import type { ProcessSpec } from "./processes.ts";
 
 /**
  * Controllers that no rehearsal uses. They are disabled because each would keep watches open on the API

@@ -1,7 +1,7 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { MARK } from "./healMachine";
+import { KubeError, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { MARK } from "./healMachine.ts";
 
 const CORDON = { metadata: { annotations: { [MARK]: "true" } }, spec: { unschedulable: true } };
 

@@ -1,9 +1,9 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { OUR_LABELS } from "../../components/cluster/fieldOwners";
-import { nameOf } from "../../components/cluster/fields";
-import type { KubeReader } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { podsPath } from "../../components/cluster/paths";
+import { OUR_LABELS } from "../../components/cluster/fieldOwners.ts";
+import { nameOf } from "../../components/cluster/fields.ts";
+import type { KubeReader } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../components/cluster/paths.ts";
 
 /** Returns the names of the program's finished pods that name a claim, and that are not being deleted. */
 export async function finishedPodsOnClaims(kube: KubeReader, namespace: string): Promise<string[]> {

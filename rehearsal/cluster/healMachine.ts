@@ -3,13 +3,13 @@
 import { readFileSync, existsSync, lstatSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Node } from "@kubernetes/client-node";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { volumesDir, nodeLayouts, type NodeLayout } from "./layout";
-import { cacheDir } from "../tools/cache";
-import { run } from "./run";
-import { mountsBelow } from "./teardown";
-import { toolPath } from "../tools/tools";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { volumesDir, nodeLayouts, type NodeLayout } from "./layout.ts";
+import { cacheDir } from "../tools/cache.ts";
+import { run } from "./run.ts";
+import { mountsBelow } from "./teardown.ts";
+import { toolPath } from "../tools/tools.ts";
 
 /**
  * The annotation on a node that a fault test has cordoned. A node without it was cordoned by a person and

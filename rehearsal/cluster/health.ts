@@ -1,6 +1,6 @@
 import { Resolver } from "node:dns/promises";
-import type { Api } from "./api";
-import { API_SERVICE_ADDRESS, CLUSTER_DOMAIN, DNS_ADDRESS, type NodeLayout } from "./layout";
+import type { Api } from "./api.ts";
+import { API_SERVICE_ADDRESS, CLUSTER_DOMAIN, DNS_ADDRESS, type NodeLayout } from "./layout.ts";
 
 interface Condition {
   type: string;

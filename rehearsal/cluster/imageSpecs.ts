@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { NODE_IMAGE, OPENBAO_VERSION, openBaoImage } from "../objects/names";
-import { toolOf, type OpenBaoBuild } from "./openBaoBuild";
-import { toolPath } from "../tools/tools";
-import type { TarEntry } from "./tar";
-import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "./ubiPrograms";
+import { NODE_IMAGE, OPENBAO_VERSION, openBaoImage } from "../objects/names.ts";
+import { toolOf, type OpenBaoBuild } from "./openBaoBuild.ts";
+import { toolPath } from "../tools/tools.ts";
+import type { TarEntry } from "./tar.ts";
+import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "./ubiPrograms.ts";
 
 /**
  * Describes a container image that the rehearsal assembles itself: the files of its single layer, and how to

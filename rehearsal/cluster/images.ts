@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { cacheDir } from "../tools/cache";
-import { toolPath } from "../tools/tools";
-import type { ImageSpec } from "./imageSpecs";
-import type { NodeLayout } from "./layout";
-import { containerdSocket } from "./nodeFiles";
-import { run } from "./run";
-import { writeTar } from "./tar";
+import { cacheDir } from "../tools/cache.ts";
+import { toolPath } from "../tools/tools.ts";
+import type { ImageSpec } from "./imageSpecs.ts";
+import type { NodeLayout } from "./layout.ts";
+import { containerdSocket } from "./nodeFiles.ts";
+import { run } from "./run.ts";
+import { writeTar } from "./tar.ts";
 
 /** A built image: a docker archive in the cache. */
 export interface BuiltImage {

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterState } from "./state";
+import type { ClusterState } from "./state.ts";
 
 /** The kernel settings that a kubelet changes when it starts (pkg/kubelet/cm, setupKernelTunables). */
 const CHANGED_BY_KUBELET = [

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { stringify } from "yaml";
-import { API_URL, clusterDir, CONTEXT, kubeconfigPath, nodeLayouts } from "./layout";
-import { pkiFile, RUNNER } from "./pki";
+import { API_URL, clusterDir, CONTEXT, kubeconfigPath, nodeLayouts } from "./layout.ts";
+import { pkiFile, RUNNER } from "./pki.ts";
 
 /** Returns the path of the kubeconfig for one of the cluster's components. */
 export function componentKubeconfig(user: string): string {

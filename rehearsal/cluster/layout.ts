@@ -1,4 +1,4 @@
-import { cacheDir } from "../tools/cache";
+import { cacheDir } from "../tools/cache.ts";
 
 /** One node of the rehearsal cluster: its names, addresses and folders. */
 export interface NodeLayout {

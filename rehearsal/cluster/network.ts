@@ -8,8 +8,8 @@ import {
   nodeLayouts,
   SERVICE_CIDR,
   type NodeLayout,
-} from "./layout";
-import { run, tryRun } from "./run";
+} from "./layout.ts";
+import { run, tryRun } from "./run.ts";
 
 /** Returns true if all of the cluster's network namespaces and the host's link exist. */
 export function networkExists(): boolean {

@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
-import { toolPath } from "../tools/tools";
-import { PAUSE_IMAGE } from "./imageSpecs";
-import { componentKubeconfig } from "./kubeconfigs";
-import { CLUSTER_DOMAIN, DNS_ADDRESS, POD_CIDR, type NodeLayout } from "./layout";
-import { pkiFile } from "./pki";
-import type { ProcessSpec } from "./processes";
+import { toolPath } from "../tools/tools.ts";
+import { PAUSE_IMAGE } from "./imageSpecs.ts";
+import { componentKubeconfig } from "./kubeconfigs.ts";
+import { CLUSTER_DOMAIN, DNS_ADDRESS, POD_CIDR, type NodeLayout } from "./layout.ts";
+import { pkiFile } from "./pki.ts";
+import type { ProcessSpec } from "./processes.ts";
 
 export function containerdSocket(node: NodeLayout): string {
   return join(node.dir, "containerd.sock");

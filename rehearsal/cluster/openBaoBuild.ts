@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process";
 import { resolve } from "node:path";
-import { hasTestBuild, TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild";
-import { executablesOnPath, isExecutable } from "../tools/locate";
-import { isStaticBinary } from "../tools/staticBinary";
-import { TEST_BUILD_BINARY } from "../tools/toolList";
-import { OPENBAO_VERSION } from "../objects/names";
+import { hasTestBuild, TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild.ts";
+import { executablesOnPath, isExecutable } from "../tools/locate.ts";
+import { isStaticBinary } from "../tools/staticBinary.ts";
+import { TEST_BUILD_BINARY } from "../tools/toolList.ts";
+import { OPENBAO_VERSION } from "../objects/names.ts";
 
 /** A build of OpenBao that a rehearsal runs. */
 export interface OpenBaoBuild {

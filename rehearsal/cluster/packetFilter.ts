@@ -1,5 +1,5 @@
-import type { NodeLayout } from "./layout";
-import { FAULT_TABLE, type NftRunner, CLEAR, nftInNode } from "./healMachine";
+import type { NodeLayout } from "./layout.ts";
+import { FAULT_TABLE, type NftRunner, CLEAR, nftInNode } from "./healMachine.ts";
 
 /**
  * What a node no longer hears of, or says to, the others. 8200, 8201: that port of pods, both ways. 8201-in: towards

@@ -1,9 +1,9 @@
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { API_SERVICE_ADDRESS, CLUSTER_DOMAIN, clusterDir, HOST_ADDRESS, nodeLayouts } from "./layout";
-import { toolPath } from "../tools/locate";
-import { run } from "./run";
+import { API_SERVICE_ADDRESS, CLUSTER_DOMAIN, clusterDir, HOST_ADDRESS, nodeLayouts } from "./layout.ts";
+import { toolPath } from "../tools/locate.ts";
+import { run } from "./run.ts";
 
 /** The Kubernetes user that runs Pulumi in a rehearsal. It belongs to no group. */
 export const RUNNER = "rehearsal-runner";

@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
-import { systemCgroupFile } from "./cgroups";
-import { clusterDir } from "./layout";
-import { plainEnvironment } from "./run";
-import type { ClusterState, ProcessRecord } from "./state";
-import { waitFor } from "./waitFor";
+import { systemCgroupFile } from "./cgroups.ts";
+import { clusterDir } from "./layout.ts";
+import { plainEnvironment } from "./run.ts";
+import type { ClusterState, ProcessRecord } from "./state.ts";
+import { waitFor } from "./waitFor.ts";
 
 /** Kubernetes shares its cores with the migration, so it may use more memory to collect its garbage less often. */
 const FEWER_COLLECTIONS = { GOGC: "300" };

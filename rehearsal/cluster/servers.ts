@@ -1,11 +1,11 @@
-import { tlsSchema } from "../../components/config/platformConfig";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { type StreamingOpenBao, type OpenBao, openBaoOver } from "../../components/openbao/openBaoClient";
-import { health, sealStatus } from "../../components/openbao/openBaoStatus";
-import { firstPod, type SourceNames, podsOf } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { podAgent } from "../../components/cluster/podSocket";
-import { podTrust, type TrustedServer } from "../../components/openbao/podTrust";
+import { tlsSchema } from "../../components/config/platformConfig.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { type StreamingOpenBao, type OpenBao, openBaoOver } from "../../components/openbao/openBaoClient.ts";
+import { health, sealStatus } from "../../components/openbao/openBaoStatus.ts";
+import { firstPod, type SourceNames, podsOf } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { podAgent } from "../../components/cluster/podSocket.ts";
+import { podTrust, type TrustedServer } from "../../components/openbao/podTrust.ts";
 
 export const TLS_SECRET = "openbao-tls";
 export const TLS_FOLDER = "/openbao/tls";

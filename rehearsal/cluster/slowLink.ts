@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { readFileSync, writeFileSync } from "node:fs";
-import { API_PORT, API_URL, HOST_ADDRESS } from "./layout";
+import { API_PORT, API_URL, HOST_ADDRESS } from "./layout.ts";
 
 /**
  * Returns a kubeconfig that adds this round trip time, for as long as this process runs. The file is written beside

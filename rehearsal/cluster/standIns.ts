@@ -2,13 +2,13 @@ import type { ChildProcess } from "node:child_process";
 import { existsSync, readFileSync, rmSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { clusterDir, kubeconfigPath, nodeLayouts, volumesDir } from "./layout";
-import type { ProcessSpec } from "./processes";
-import { cacheDir } from "../tools/cache";
-import { nodeArguments, sourceOf } from "../tools/ownPrograms";
-import { commandOf } from "../tools/processTable";
+import { clusterDir, kubeconfigPath, nodeLayouts, volumesDir } from "./layout.ts";
+import type { ProcessSpec } from "./processes.ts";
+import { cacheDir } from "../tools/cache.ts";
+import { nodeArguments, sourceOf } from "../tools/ownPrograms.ts";
+import { commandOf } from "../tools/processTable.ts";
 
-const PROJECT = join(__dirname, "..", "..");
+const PROJECT = join(import.meta.dirname, "..", "..");
 
 const stopMs = 30_000;
 const pollMs = 50;
@@ -56,7 +56,7 @@ export function sourceFiles(main: string): string[] {
   // Iterating over a Set also visits the elements that are added during the iteration.
   for (const file of found) {
     for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/\bfrom "(\.{1,2}\/[^"]+)"/g)) {
-      found.add(join(dirname(file), `${path}.ts`));
+      found.add(join(dirname(file), path));
     }
   }
   return [...found].sort();

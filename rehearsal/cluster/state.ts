@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { z } from "zod";
-import { clusterDir, nodeLayouts, type NodeLayout } from "./layout";
+import { clusterDir, nodeLayouts, type NodeLayout } from "./layout.ts";
 
 const processSchema = z.strictObject({
   pid: z.int().positive(),

@@ -1,14 +1,14 @@
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { stopHelmController } from "./standIns";
-import { clusterPids, removeCgroups } from "./cgroups";
-import { restoreMachine } from "./kernelSettings";
-import { clusterDir, HOST_LINK, nodeLayouts } from "./layout";
-import { networkLeftovers, removeNetwork } from "./network";
-import { isAlive, processStartTime, signal } from "./processes";
-import { run, tryRun, type Log } from "./run";
-import { readState, writeState, type ClusterState } from "./state";
-import { waitFor } from "./waitFor";
+import { stopHelmController } from "./standIns.ts";
+import { clusterPids, removeCgroups } from "./cgroups.ts";
+import { restoreMachine } from "./kernelSettings.ts";
+import { clusterDir, HOST_LINK, nodeLayouts } from "./layout.ts";
+import { networkLeftovers, removeNetwork } from "./network.ts";
+import { isAlive, processStartTime, signal } from "./processes.ts";
+import { run, tryRun, type Log } from "./run.ts";
+import { readState, writeState, type ClusterState } from "./state.ts";
+import { waitFor } from "./waitFor.ts";
 
 /**
  * Removes every trace of the cluster from the machine. The caller must own the cluster lock.

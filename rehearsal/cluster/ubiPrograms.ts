@@ -1,7 +1,7 @@
 // Lists the programs of the rehearsal's imitation of the openbao-ubi image. OpenBao's Dockerfile builds that image from
 // ubi-minimal 9 or 10, and adds openssl, procps and util-linux, among others. None of these has tar, nc, wget or cmp.
 // The imitation also lacks gzip, find and xargs, which the real image has only if another package depends on them.
-import { executablesOnPath } from "../tools/locate";
+import { executablesOnPath } from "../tools/locate.ts";
 
 const COREUTILS: readonly string[] =
   `base64 basename cat chgrp chmod chown cp cut date dd df dirname du echo env expr false

@@ -1,24 +1,24 @@
 // How each failure is caused, recognised and undone.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { nameOf } from "../../components/cluster/fields";
-import { reveal } from "../../components/openbao/keys/concealed";
-import { PLACEHOLDER } from "../../components/openbao/keys/keySecret";
-import { health } from "../../components/openbao/openBaoStatus";
-import { cordonAndEvict } from "../cluster/cordon";
-import { healPackets, uncordonFaultNodes } from "../cluster/healMachine";
-import { nodeLayouts } from "../cluster/layout";
-import { cutNode } from "../cluster/packetFilter";
-import { withServer } from "../cluster/servers";
-import { waitFor } from "../cluster/waitFor";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import type { FailureName } from "../options/failures";
-import { shareKeys } from "../options/seal";
-import { baoSession } from "../source/baoSession";
-import { KEYS_PATH } from "../source/initialise";
-import { isReady, PODS } from "../source/sourceServer";
-import { readSourceRootToken } from "../source/tokens";
-import { shellInPod } from "../source/podShell";
+import { nameOf } from "../../components/cluster/fields.ts";
+import { reveal } from "../../components/openbao/keys/concealed.ts";
+import { PLACEHOLDER } from "../../components/openbao/keys/keySecret.ts";
+import { health } from "../../components/openbao/openBaoStatus.ts";
+import { cordonAndEvict } from "../cluster/cordon.ts";
+import { healPackets, uncordonFaultNodes } from "../cluster/healMachine.ts";
+import { nodeLayouts } from "../cluster/layout.ts";
+import { cutNode } from "../cluster/packetFilter.ts";
+import { withServer } from "../cluster/servers.ts";
+import { waitFor } from "../cluster/waitFor.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import type { FailureName } from "../options/failures.ts";
+import { shareKeys } from "../options/seal.ts";
+import { baoSession } from "../source/baoSession.ts";
+import { KEYS_PATH } from "../source/initialise.ts";
+import { isReady, PODS } from "../source/sourceServer.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import { shellInPod } from "../source/podShell.ts";
 import {
   HEALTH,
   POD_SECONDS,
@@ -27,7 +27,7 @@ import {
   type LandedCluster,
   type Members,
   type ServerPod,
-} from "./landedCluster";
+} from "./landedCluster.ts";
 
 const EXEC_MS = 60_000;
 /** The script reports that it runs, and then waits for a line, so that the start of kubectl is not measured. */

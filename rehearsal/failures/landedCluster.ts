@@ -1,14 +1,14 @@
 // Reads and repairs the migrated cluster as an operator would, without the program's steps and commands.
 import type { V1EndpointSlice, V1Pod } from "@kubernetes/client-node";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import type { Credential } from "../../components/openbao/keys/concealed";
-import { health, unseal } from "../../components/openbao/openBaoStatus";
-import { withServers } from "../cluster/servers";
-import { waitFor } from "../cluster/waitFor";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import type { RehearsalOptions } from "../options/options";
-import { isReady, PODS } from "../source/sourceServer";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import type { Credential } from "../../components/openbao/keys/concealed.ts";
+import { health, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { withServers } from "../cluster/servers.ts";
+import { waitFor } from "../cluster/waitFor.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { isReady, PODS } from "../source/sourceServer.ts";
 
 /** The time limit for a pod to change its state. The hook "retry" alone can take two minutes. */
 export const POD_SECONDS = 300;

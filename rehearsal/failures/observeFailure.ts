@@ -1,16 +1,16 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { nameOf } from "../../components/cluster/fields";
-import { withServer } from "../cluster/servers";
-import { waitFor } from "../cluster/waitFor";
-import { readLoadLog, rehearsalLoad, startLoad } from "../load/clientLoad";
-import { ofClients, type LoadLog } from "../load/loadLog";
-import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
-import { GO_TIMEOUT_MS, type GoClient } from "../objects/goClients";
-import { serviceAddress } from "../objects/namespaces";
-import { PODS } from "../source/sourceServer";
-import { readSourceRootToken } from "../source/tokens";
-import { failureGuard } from "./failureGuard";
-import { busiestFollower, nodeOf, type Failure } from "./failures";
+import { nameOf } from "../../components/cluster/fields.ts";
+import { withServer } from "../cluster/servers.ts";
+import { waitFor } from "../cluster/waitFor.ts";
+import { readLoadLog, rehearsalLoad, startLoad } from "../load/clientLoad.ts";
+import { ofClients, type LoadLog } from "../load/loadLog.ts";
+import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged.ts";
+import { GO_TIMEOUT_MS, type GoClient } from "../objects/goClients.ts";
+import { serviceAddress } from "../objects/namespaces.ts";
+import { PODS } from "../source/sourceServer.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import { failureGuard } from "./failureGuard.ts";
+import { busiestFollower, nodeOf, type Failure } from "./failures.ts";
 import {
   clientServices,
   POD_SECONDS,
@@ -19,7 +19,7 @@ import {
   servicesRoutingTo,
   type LandedCluster,
   type ServerPod,
-} from "./landedCluster";
+} from "./landedCluster.ts";
 
 /** How long requests may fail after the moment that `Failure.limitAfter` names. */
 export const LIMIT_MS = 10_000;

@@ -1,15 +1,15 @@
 // Decides which failures a rehearsal can cause, and for which of them it promises clients a limit.
 import type { V1PodSpec } from "@kubernetes/client-node";
-import { at } from "../../components/cluster/fields";
-import { readinessRejectsSealed } from "../../components/cluster/readinessProbe";
-import { serverContainer } from "../../components/cluster/serverContainer";
-import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
-import { nodeLayouts } from "../cluster/layout";
-import type { FailureName } from "../options/failures";
-import { includesStage } from "../options/lastStage";
-import type { RehearsalOptions } from "../options/options";
-import { isAutoUnseal } from "../options/seal";
-import { FAILURE_KINDS } from "./failures";
+import { at } from "../../components/cluster/fields.ts";
+import { readinessRejectsSealed } from "../../components/cluster/readinessProbe.ts";
+import { serverContainer } from "../../components/cluster/serverContainer.ts";
+import { SERVICE_VALUES } from "../../components/release/values/serviceValues.ts";
+import { nodeLayouts } from "../cluster/layout.ts";
+import type { FailureName } from "../options/failures.ts";
+import { includesStage } from "../options/lastStage.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { isAutoUnseal } from "../options/seal.ts";
+import { FAILURE_KINDS } from "./failures.ts";
 
 /** Returns the reason why this rehearsal does not cause the failure, or undefined if it does. */
 export function whyNotCaused(

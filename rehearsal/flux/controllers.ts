@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { clusterDir, kubeconfigPath } from "../cluster/layout";
+import { clusterDir, kubeconfigPath } from "../cluster/layout.ts";
 import {
   isAlive,
   logTail,
@@ -8,14 +8,14 @@ import {
   startProcess,
   stopProcess,
   type ProcessSpec,
-} from "../cluster/processes";
-import type { ProcessRecord } from "../cluster/state";
-import { GiveUp, waitFor } from "../cluster/waitFor";
-import { freePort } from "../tools/freePort";
-import { executablesOnPath, partDir } from "../tools/locate";
-import { partOf } from "../tools/toolList";
-import { toolPath } from "../tools/tools";
-import { FLUX_NAMESPACE } from "../objects/gitOps";
+} from "../cluster/processes.ts";
+import type { ProcessRecord } from "../cluster/state.ts";
+import { GiveUp, waitFor } from "../cluster/waitFor.ts";
+import { freePort } from "../tools/freePort.ts";
+import { executablesOnPath, partDir } from "../tools/locate.ts";
+import { partOf } from "../tools/toolList.ts";
+import { toolPath } from "../tools/tools.ts";
+import { FLUX_NAMESPACE } from "../objects/gitOps.ts";
 
 /** The Flux controllers that this project builds from source. */
 const BUILT = ["source-controller", "kustomize-controller"] as const;

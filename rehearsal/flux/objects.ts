@@ -1,7 +1,7 @@
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { OWN_LABELS } from "../objects/namespaces";
-import { MAIN } from "./reviewedRepository";
-import { FLUX_NAMESPACE, SOURCE, KUSTOMIZATIONS } from "../objects/gitOps";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { OWN_LABELS } from "../objects/namespaces.ts";
+import { MAIN } from "./reviewedRepository.ts";
+import { FLUX_NAMESPACE, SOURCE, KUSTOMIZATIONS } from "../objects/gitOps.ts";
 
 /** Name of the Kustomization that applies OpenBao's HelmRelease. It is itself defined in Git. */
 export const OWNER = "infrastructure-controllers";

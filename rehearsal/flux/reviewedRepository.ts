@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { renderValues, variablesOf } from "../../components/checkout/renderedValues";
+import { renderValues, variablesOf } from "../../components/checkout/renderedValues.ts";
 import {
   HELM_RELEASE_FILE,
   OVERLAY_FILES,
@@ -7,8 +7,8 @@ import {
   sourceRelease,
   VARIABLES_FILE,
   type SourceVariant,
-} from "../source/platformFiles";
-import { gitAs } from "../source/platformCheckout";
+} from "../source/platformFiles.ts";
+import { gitAs } from "../source/platformCheckout.ts";
 
 const git = gitAs("Reviewer");
 /** The branch that Flux syncs from. */

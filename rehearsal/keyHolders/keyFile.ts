@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { HOMES } from "./keyHolders";
-import type { KeysOutside } from "../source/install";
+import { HOMES } from "./keyHolders.ts";
+import type { KeysOutside } from "../source/install.ts";
 
 /**
  * Writes the file in which one administrator keeps all key shares and the token, in the format that

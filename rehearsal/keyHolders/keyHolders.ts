@@ -2,11 +2,11 @@ import { spawn, spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { cacheDir } from "../tools/cache";
-import type { KeysOutside } from "../source/install";
-import type { SourceSeal } from "../options/seal";
-import { toolPath } from "../tools/tools";
-import { runInPodTerminal } from "./podTerminal";
+import { cacheDir } from "../tools/cache.ts";
+import type { KeysOutside } from "../source/install.ts";
+import type { SourceSeal } from "../options/seal.ts";
+import { toolPath } from "../tools/tools.ts";
+import { runInPodTerminal } from "./podTerminal.ts";
 
 /** Matches the unseal command that a run prints for the key holders. It accepts no shell metacharacters. */
 const COMMAND =

@@ -1,10 +1,10 @@
 import { copyFileSync, mkdirSync, rmSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execFileSync } from "node:child_process";
-import { cacheDir } from "../tools/cache";
-import { KeyHolders, chooseTypist, type KeyHolderOptions } from "./keyHolders";
-import type { Hardening } from "../options/seal";
-import { ensureTools, toolPath } from "../tools/tools";
+import { cacheDir } from "../tools/cache.ts";
+import { KeyHolders, chooseTypist, type KeyHolderOptions } from "./keyHolders.ts";
+import type { Hardening } from "../options/seal.ts";
+import { ensureTools, toolPath } from "../tools/tools.ts";
 
 /**
  * Matches the command that a run prints for key holders to verify a new key share. It accepts no character

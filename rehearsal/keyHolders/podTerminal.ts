@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { PassThrough, Writable } from "node:stream";
 import { Exec } from "@kubernetes/client-node";
-import { KubeConfig } from "../../components/cluster/kubernetesLibrary";
+import { KubeConfig } from "../../components/cluster/kubernetesLibrary.ts";
 
 /** The parts of a `kubectl exec` command: the target container and the arguments to run in it. */
 interface PodCommand {

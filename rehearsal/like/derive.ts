@@ -1,27 +1,27 @@
 // Derives the options and Helm values of a rehearsal from what was read of the production server (`rehearse
 // --like STACK` imitates the server of that Pulumi stack). A setting that is not known to be harmless is left
 // out, and is listed as not rehearsed.
-import { isMap } from "../../components/cluster/fields";
-import { statefulSetView } from "../../components/cluster/readWorkload";
-import type { MigrationConfig } from "../../components/config/configSchema";
-import { migrationMethod } from "../../components/config/migrationMethod";
-import { tagOf } from "../../components/openbao/imageTag";
-import { field } from "../../components/openbao/config/configBlocks";
-import { configMap } from "../../components/openbao/config/mergedConfig";
-import { listenerTls, sourceStorage, storageBlock } from "../../components/openbao/config/serverConfig";
-import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
-import { deliveryInfo } from "../../components/release/deliveryInfo";
-import { helmOwnerOf } from "../../components/release/record/helmName";
-import { namesOf, PLATFORM_NAMES } from "../objects/names";
-import { MOST_KEYS, RELEASE_NAME } from "../options/options";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { parseSeal, sealText, type SourceSeal } from "../options/seal";
-import { likePods } from "./likePods";
-import { likeServerConfig } from "./likeServerConfig";
-import type { Production } from "./production";
-import { amount } from "../../components/text/text";
-import { usesDelivery } from "../../components/config/deliveryConfig";
-import { rehearsesHarden } from "../../components/gate/derived/rehearsableHarden";
+import { isMap } from "../../components/cluster/fields.ts";
+import { statefulSetView } from "../../components/cluster/readWorkload.ts";
+import type { MigrationConfig } from "../../components/config/configSchema.ts";
+import { migrationMethod } from "../../components/config/migrationMethod.ts";
+import { tagOf } from "../../components/openbao/imageTag.ts";
+import { field } from "../../components/openbao/config/configBlocks.ts";
+import { configMap } from "../../components/openbao/config/mergedConfig.ts";
+import { listenerTls, sourceStorage, storageBlock } from "../../components/openbao/config/serverConfig.ts";
+import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod.ts";
+import { deliveryInfo } from "../../components/release/deliveryInfo.ts";
+import { helmOwnerOf } from "../../components/release/record/helmName.ts";
+import { namesOf, PLATFORM_NAMES } from "../objects/names.ts";
+import { MOST_KEYS, RELEASE_NAME } from "../options/options.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { parseSeal, sealText, type SourceSeal } from "../options/seal.ts";
+import { likePods } from "./likePods.ts";
+import { likeServerConfig } from "./likeServerConfig.ts";
+import type { Production } from "./production.ts";
+import { amount } from "../../components/text/text.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
+import { rehearsesHarden } from "../../components/gate/derived/rehearsableHarden.ts";
 
 /**
  * Average number of storage entries for one generated secret. Most secrets are in KV version 2, which stores

@@ -5,12 +5,12 @@ import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { parse } from "yaml";
-import { isMap, listAt, textAt } from "../../components/cluster/fields";
-import { withChart } from "../../components/release/helm/helmChart";
-import { CHART_REPOSITORY, STAND_IN_CHARTS } from "../source/sourceChart";
-import { runLogged } from "../tools/childProcess";
-import { ensureTools, toolPath } from "../tools/tools";
-import { OFFICIAL_CHARTS } from "./officialCharts";
+import { isMap, listAt, textAt } from "../../components/cluster/fields.ts";
+import { withChart } from "../../components/release/helm/helmChart.ts";
+import { CHART_REPOSITORY, STAND_IN_CHARTS } from "../source/sourceChart.ts";
+import { runLogged } from "../tools/childProcess.ts";
+import { ensureTools, toolPath } from "../tools/tools.ts";
+import { OFFICIAL_CHARTS } from "./officialCharts.ts";
 
 /** A chart in the format in which Helm stores it in a release Secret. */
 type Chart = Readonly<Record<string, unknown>>;

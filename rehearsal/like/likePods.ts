@@ -1,12 +1,12 @@
 // Derives the Helm values that make the rehearsal's pods resemble production's. Only numbers, booleans and
 // values from fixed lists are copied, so that no credential can be.
-import { at, listAt, numberAt, textAt, textsAt } from "../../components/cluster/fields";
-import { statefulSetView } from "../../components/cluster/readWorkload";
-import { hookView } from "../../components/cluster/postStartHook";
-import { serverContainer } from "../../components/cluster/serverContainer";
-import type { Hook } from "../options/seal";
-import { notRehearsedLine } from "./likeServerConfig";
-import { amount } from "../../components/text/text";
+import { at, listAt, numberAt, textAt, textsAt } from "../../components/cluster/fields.ts";
+import { statefulSetView } from "../../components/cluster/readWorkload.ts";
+import { hookView } from "../../components/cluster/postStartHook.ts";
+import { serverContainer } from "../../components/cluster/serverContainer.ts";
+import type { Hook } from "../options/seal.ts";
+import { notRehearsedLine } from "./likeServerConfig.ts";
+import { amount } from "../../components/text/text.ts";
 
 const PROBE_NUMBERS = [
   "initialDelaySeconds",

@@ -1,6 +1,6 @@
 // Compares the steps of a rehearsal with those that production will run.
-import type { MigrationConfig } from "../../components/config/configSchema";
-import { stepsForConfig } from "../../components/run/plan";
+import type { MigrationConfig } from "../../components/config/configSchema.ts";
+import { stepsForConfig } from "../../components/run/plan.ts";
 
 /** Why a rehearsal may lack an optional step, by the condition that the plan names for that step. */
 const REASONS: Readonly<Record<string, string>> = {

@@ -4,20 +4,20 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { stackConfig, stackName } from "../../components/cli/stackFile";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { statefulSetsPath } from "../../components/cluster/paths";
-import { withLiveAccess } from "../../components/gate/read/liveAccess";
-import { evidenceFile } from "../../components/run/evidence/evidenceFile";
-import { countsForVersion } from "../../components/run/evidence/testBuild";
-import { SOURCE_NAMESPACES } from "../source/install";
-import type { SourceParts } from "../source/sourceParts";
-import { derive, type Derived } from "./derive";
-import { likeChart } from "./likeChart";
-import { unrehearsedSteps } from "./likeSteps";
-import { readProduction, type Production } from "./production";
-import { saveValuesUnlessEdited } from "./valuesFile";
-import { own, stackCommandLine, docsPath } from "../../components/config/commands";
+import { stackConfig, stackName } from "../../components/cli/stackFile.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { statefulSetsPath } from "../../components/cluster/paths.ts";
+import { withLiveAccess } from "../../components/gate/read/liveAccess.ts";
+import { evidenceFile } from "../../components/run/evidence/evidenceFile.ts";
+import { countsForVersion } from "../../components/run/evidence/testBuild.ts";
+import { SOURCE_NAMESPACES } from "../source/install.ts";
+import type { SourceParts } from "../source/sourceParts.ts";
+import { derive, type Derived } from "./derive.ts";
+import { likeChart } from "./likeChart.ts";
+import { unrehearsedSteps } from "./likeSteps.ts";
+import { readProduction, type Production } from "./production.ts";
+import { saveValuesUnlessEdited } from "./valuesFile.ts";
+import { own, stackCommandLine, docsPath } from "../../components/config/commands.ts";
 
 /**
  * An environment variable for this project's tests, which have only one cluster. It allows production to run

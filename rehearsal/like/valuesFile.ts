@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { stringify } from "yaml";
-import { readTextFile } from "../../components/local/textFile";
-import { readYamlMaps } from "../source/sourceParts";
+import { readTextFile } from "../../components/local/textFile.ts";
+import { readYamlMaps } from "../source/sourceParts.ts";
 
 const WRITTEN = /^# written: ([0-9a-f]+)\r?\n/m;
 

@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { PLATFORM_NAMES, type SourceNames } from "../objects/names";
-import { serviceAddress, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { PLATFORM_NAMES, type SourceNames } from "../objects/names.ts";
+import { serviceAddress, SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 import {
   clientPod,
   END_SECONDS,
@@ -12,16 +12,16 @@ import {
   LOAD_POD,
   LOAD_SCRIPT,
   type LoadSettings,
-} from "../objects/clientObjects";
-import { GO_TIMEOUT_MS, type GoClients } from "../objects/goClients";
-import type { RehearsalOptions } from "../options/options";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { IDENTITY_ROLE } from "../source/identityTokens";
-import type { Encryption } from "./client/encryption";
-import { followPodLog, type FollowedPodLog } from "./followedPodLog";
-import { acknowledgedSequences, parseLoadLog, type LoadLog } from "./loadLog";
-import { placeScript } from "../cluster/placeProgram";
-import { ignoreStatus } from "../objects/requests";
+} from "../objects/clientObjects.ts";
+import { GO_TIMEOUT_MS, type GoClients } from "../objects/goClients.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { IDENTITY_ROLE } from "../source/identityTokens.ts";
+import type { Encryption } from "./client/encryption.ts";
+import { followPodLog, type FollowedPodLog } from "./followedPodLog.ts";
+import { acknowledgedSequences, parseLoadLog, type LoadLog } from "./loadLog.ts";
+import { placeScript } from "../cluster/placeProgram.ts";
+import { ignoreStatus } from "../objects/requests.ts";
 
 const PODS = `/api/v1/namespaces/${LOAD_NAMESPACE}/pods`;
 const INGRESSES = `/apis/networking.k8s.io/v1/namespaces/${SOURCE_NAMESPACE}/ingresses`;

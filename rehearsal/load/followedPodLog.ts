@@ -1,7 +1,7 @@
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
-import { KubeTransport } from "../../components/cluster/kubeTransport";
+import { KubeError, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import { KubeTransport } from "../../components/cluster/kubeTransport.ts";
 
 const SILENCE_MS = 30_000;
 const OVERLAP_SECONDS = 5;

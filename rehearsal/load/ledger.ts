@@ -1,12 +1,12 @@
 // The rehearsal's own check of the items that the client writes, deletes and recreates. It relies only on the client's
 // log and on the server's answers, not on the program's comparisons.
 import { isDeepStrictEqual } from "node:util";
-import { at } from "../../components/cluster/fields";
-import type { BaoSession } from "../source/baoSession";
-import { inParallel } from "../source/inParallel";
-import { isAcknowledged, ITEM_KINDS, type Change, type ChangeAttempt } from "./client/changes";
-import type { LoadLog } from "./loadLog";
-import type { Window } from "./lostByRollback";
+import { at } from "../../components/cluster/fields.ts";
+import type { BaoSession } from "../source/baoSession.ts";
+import { inParallel } from "../source/inParallel.ts";
+import { isAcknowledged, ITEM_KINDS, type Change, type ChangeAttempt } from "./client/changes.ts";
+import type { LoadLog } from "./loadLog.ts";
+import type { Window } from "./lostByRollback.ts";
 
 const LANES = 8;
 

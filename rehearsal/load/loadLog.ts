@@ -1,6 +1,6 @@
-import type { ChangeAttempt } from "./client/changes";
-import type { TransitEvent } from "./client/encryption";
-import type { IdentityCheck } from "./client/identityToken";
+import type { ChangeAttempt } from "./client/changes.ts";
+import type { TransitEvent } from "./client/encryption.ts";
+import type { IdentityCheck } from "./client/identityToken.ts";
 
 /** One HTTP attempt of the client load. Times are in milliseconds since the epoch. */
 export interface Attempt {

@@ -1,6 +1,6 @@
-import { ROLLBACK_END, isEntryOf, lastDone, type JournalEntry } from "../../components/cluster/journal";
-import { stopTimeMs } from "./stopTime";
-import { acknowledgedSequences, type LoadLog } from "./loadLog";
+import { ROLLBACK_END, isEntryOf, lastDone, type JournalEntry } from "../../components/cluster/journal.ts";
+import { stopTimeMs } from "./stopTime.ts";
+import { acknowledgedSequences, type LoadLog } from "./loadLog.ts";
 
 /**
  * The period whose writes are expected to be lost, in milliseconds since the epoch. No server was running

@@ -1,7 +1,7 @@
-import type { BaoSession } from "../source/baoSession";
-import { inParallel } from "../source/inParallel";
-import { CHANGES_POLICY } from "../source/tokens";
-import { ITEM_KINDS, LIMITED_MOUNT } from "./client/changes";
+import type { BaoSession } from "../source/baoSession.ts";
+import { inParallel } from "../source/inParallel.ts";
+import { CHANGES_POLICY } from "../source/tokens.ts";
+import { ITEM_KINDS, LIMITED_MOUNT } from "./client/changes.ts";
 
 /**
  * The tight quota covers only a small mount, so the time that it costs does not grow with `--keys`. A reader that

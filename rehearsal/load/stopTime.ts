@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../../components/cluster/journal";
+import { isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
 
 /**
  * Returns a time at which the old server was gone, and the new one did not serve yet. A run may record the stop long

@@ -1,7 +1,7 @@
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { baoSession } from "../source/baoSession";
-import { inParallel } from "../source/inParallel";
-import { acknowledgedSequences, type LoadLog } from "./loadLog";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { baoSession } from "../source/baoSession.ts";
+import { inParallel } from "../source/inParallel.ts";
+import { acknowledgedSequences, type LoadLog } from "./loadLog.ts";
 
 const CONCURRENCY = 8;
 

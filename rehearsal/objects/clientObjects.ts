@@ -1,8 +1,8 @@
 import { gzipSync } from "node:zlib";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { goClientFlags, goClientsCommand, type GoClients } from "./goClients";
-import { NODE_IMAGE } from "./names";
-import { SOURCE_NAMESPACE } from "./namespaces";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { goClientFlags, goClientsCommand, type GoClients } from "./goClients.ts";
+import { NODE_IMAGE } from "./names.ts";
+import { SOURCE_NAMESPACE } from "./namespaces.ts";
 
 export const LOAD_NAMESPACE = "openbao-client";
 export const LOAD_POD = "openbao-client";

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { listAt, nameOf, textAt } from "../../components/cluster/fields";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
-import { docsPath } from "../../components/config/commands";
-import type { SourceNames } from "./names";
-import { ignoreStatus, listIfKnown } from "./requests";
-import { scale } from "../../components/server/podControl";
+import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { listAt, nameOf, textAt } from "../../components/cluster/fields.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { podsPath, statefulSetsPath } from "../../components/cluster/paths.ts";
+import { docsPath } from "../../components/config/commands.ts";
+import type { SourceNames } from "./names.ts";
+import { ignoreStatus, listIfKnown } from "./requests.ts";
+import { scale } from "../../components/server/podControl.ts";
 
 export const SOURCE_NAMESPACE = "openbao";
 

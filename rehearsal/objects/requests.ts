@@ -1,5 +1,5 @@
-import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
+import { KubeError, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 
 /**
  * Awaits a request and ignores one error status: 404 if the object may already be gone, or 409 if it may

@@ -1,7 +1,7 @@
 // The option --until, which ends a rehearsal early and runs several stages in one `pulumi up`.
-import { reaches, type Stage } from "../../components/config/configSchema";
-import type { MethodName } from "../../components/config/migrationMethod";
-import { REHEARSED_METHODS } from "./rehearsedMethod";
+import { reaches, type Stage } from "../../components/config/configSchema.ts";
+import type { MethodName } from "../../components/config/migrationMethod.ts";
+import { REHEARSED_METHODS } from "./rehearsedMethod.ts";
 
 /** The stages with which a rehearsal can end. Before the cutover, there is nothing to check. */
 export const LAST_STAGES: readonly Stage[] = ["cutover", "replicas", "verify", "land"];

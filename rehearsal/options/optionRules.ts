@@ -1,10 +1,10 @@
-import { usesDelivery } from "../../components/config/deliveryConfig";
-import { deliveryInfo } from "../../components/release/deliveryInfo";
-import { REHEARSED_METHODS } from "./rehearsedMethod";
-import { PLATFORM_NAMES } from "../objects/names";
-import { sealText, type Hook, hookOf } from "./seal";
-import { untilProblems } from "./lastStage";
-import { rehearsesWithArgoCd, type RehearsalOptions } from "./options";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
+import { deliveryInfo } from "../../components/release/deliveryInfo.ts";
+import { REHEARSED_METHODS } from "./rehearsedMethod.ts";
+import { PLATFORM_NAMES } from "../objects/names.ts";
+import { sealText, type Hook, hookOf } from "./seal.ts";
+import { untilProblems } from "./lastStage.ts";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "./options.ts";
 
 /** Returns a message for each combination of valid options that a rehearsal cannot run. */
 export function combinationProblems(options: RehearsalOptions): string[] {

@@ -1,11 +1,11 @@
-import { type WriteKeepingMode } from "../../components/config/rollbackMode";
-import { type MethodName } from "../../components/config/migrationMethod";
-import { type Delivery } from "../../components/config/deliveryConfig";
-import { type Stage } from "../../components/config/configSchema";
-import { type FailureName } from "./failures";
-import { type SourceStorageKind } from "./rehearsedMethod";
-import { PROBES, type SourceNames, TOKENS } from "../objects/names";
-import { type Hardening, type SourceSeal, type Hook } from "./seal";
+import type { WriteKeepingMode } from "../../components/config/rollbackMode.ts";
+import type { MethodName } from "../../components/config/migrationMethod.ts";
+import type { Delivery } from "../../components/config/deliveryConfig.ts";
+import type { Stage } from "../../components/config/configSchema.ts";
+import type { FailureName } from "./failures.ts";
+import type { SourceStorageKind } from "./rehearsedMethod.ts";
+import { PROBES, type SourceNames, TOKENS } from "../objects/names.ts";
+import type { Hardening, SourceSeal, Hook } from "./seal.ts";
 
 export const HISTORIES = ["new", "upgraded"] as const;
 /** The chart's modes in which one Raft node can run. */

@@ -1,18 +1,18 @@
-import { WRITE_KEEPING_MODES } from "../../components/config/rollbackMode";
+import { WRITE_KEEPING_MODES } from "../../components/config/rollbackMode.ts";
 import { parseArgs } from "node:util";
-import { METHOD_NAMES } from "../../components/config/migrationMethod";
-import { DELIVERIES } from "../../components/config/deliveryConfig";
-import { STAGES, type Stage } from "../../components/config/configSchema";
-import { backendProblem } from "./backend";
-import { DEFAULT_FAILURES, FAILURES, parseFailures, type FailureName } from "./failures";
-import { REHEARSED_METHODS } from "./rehearsedMethod";
-import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, TOKENS } from "../objects/names";
-import { parseHardening, ONE_KEY, parseSeal, SEALS, sealText, hookOf, HOOKS } from "./seal";
-import { HELP_HINT } from "./usage";
-import { roundTripProblem } from "./roundTrip";
-import { AFTER_ROLLBACK, LAST_STAGES } from "./lastStage";
-import { CHART_MODES, HISTORIES, MOST_KEYS, RELEASE_NAME, type RehearsalOptions } from "./options";
-import { combinationProblems } from "./optionRules";
+import { METHOD_NAMES } from "../../components/config/migrationMethod.ts";
+import { DELIVERIES } from "../../components/config/deliveryConfig.ts";
+import { STAGES, type Stage } from "../../components/config/configSchema.ts";
+import { backendProblem } from "./backend.ts";
+import { DEFAULT_FAILURES, FAILURES, parseFailures, type FailureName } from "./failures.ts";
+import { REHEARSED_METHODS } from "./rehearsedMethod.ts";
+import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, TOKENS } from "../objects/names.ts";
+import { parseHardening, ONE_KEY, parseSeal, SEALS, sealText, hookOf, HOOKS } from "./seal.ts";
+import { HELP_HINT } from "./usage.ts";
+import { roundTripProblem } from "./roundTrip.ts";
+import { AFTER_ROLLBACK, LAST_STAGES } from "./lastStage.ts";
+import { CHART_MODES, HISTORIES, MOST_KEYS, RELEASE_NAME, type RehearsalOptions } from "./options.ts";
+import { combinationProblems } from "./optionRules.ts";
 
 const BEFORE_LAND: readonly Stage[] = STAGES.slice(0, STAGES.indexOf("land"));
 

@@ -2,7 +2,7 @@ import {
   MIGRATION_METHODS,
   type MigrationMethod,
   type MethodName,
-} from "../../components/config/migrationMethod";
+} from "../../components/config/migrationMethod.ts";
 
 /** The source server's storage backend before the migration. "raft" means a single Raft node. */
 export type SourceStorageKind = "file" | "raft";

@@ -1,4 +1,4 @@
-import { KEY_SECRET } from "../objects/names";
+import { KEY_SECRET } from "../objects/names.ts";
 
 /** How the source server is unsealed. */
 export interface SourceSeal {

@@ -1,8 +1,8 @@
 // Extracts the cause of a failed stage from its output. Remedies are left out, because their commands refer
 // to the stack dev, which exists only in the run's folder, so the user could not run them.
-import { clean } from "../../components/text/text";
-import { STOPPED } from "../../components/gate/report";
-import { errorLines } from "./errorLines";
+import { clean } from "../../components/text/text.ts";
+import { STOPPED } from "../../components/gate/report.ts";
+import { errorLines } from "./errorLines.ts";
 
 const MAX_TEXT = 1500;
 const MAX_ERRORS = 3;

@@ -1,14 +1,14 @@
 // Rehearses the loss of the operator's machine at the worst moment: directly after the request that begins the outage.
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { copyStateOf } from "../../components/cluster/copyContainer";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
-import { isPodReady } from "../../components/server/endpoints";
-import { isServerRunning } from "../../components/server/serverPods";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { failureCauses } from "./failureCause";
-import { killWhen, type PulumiStack } from "./pulumiStack";
+import { copyStateOf } from "../../components/cluster/copyContainer.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { podsPath, statefulSetsPath } from "../../components/cluster/paths.ts";
+import { isPodReady } from "../../components/server/endpoints.ts";
+import { isServerRunning } from "../../components/server/serverPods.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { failureCauses } from "./failureCause.ts";
+import { killWhen, type PulumiStack } from "./pulumiStack.ts";
 
 type Pod = V1Pod & KubeObject;
 

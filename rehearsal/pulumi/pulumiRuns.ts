@@ -1,5 +1,5 @@
 import type { ChildProcess } from "node:child_process";
-import { descendants } from "../tools/processTable";
+import { descendants } from "../tools/processTable.ts";
 
 /**
  * The Pulumi processes that are running now. Each has its own process group, so Ctrl-C in the terminal does

@@ -16,20 +16,20 @@ import { createRequire } from "node:module";
 import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parse, stringify } from "yaml";
-import { configKey, PROJECT, type Stage } from "../../components/config/configSchema";
-import { VERBOSE } from "../../components/gate/report";
-import { backendEnv, stackExistsMessage, stackNames } from "../options/backend";
-import { errorLines } from "./errorLines";
-import { runsAreEnding, trackRun, killRun } from "./pulumiRuns";
-import { pulumiEnv, toolPath } from "../tools/tools";
-import { isolatedGitEnv } from "../tools/isolatedGit";
+import { configKey, PROJECT, type Stage } from "../../components/config/configSchema.ts";
+import { VERBOSE } from "../../components/gate/report.ts";
+import { backendEnv, stackExistsMessage, stackNames } from "../options/backend.ts";
+import { errorLines } from "./errorLines.ts";
+import { runsAreEnding, trackRun, killRun } from "./pulumiRuns.ts";
+import { pulumiEnv, toolPath } from "../tools/tools.ts";
+import { isolatedGitEnv } from "../tools/isolatedGit.ts";
 
-const CHECKOUT = resolve(__dirname, "../..");
+const CHECKOUT = resolve(import.meta.dirname, "../..");
 /**
  * The files of the Pulumi program. They are symlinked into the run's workspace, so that the run's stack
  * config is never written to the checkout.
  */
-const PROGRAM = ["program.cjs", "index.ts", "config.ts", "components", "package.json", "Pulumi.yaml"];
+const PROGRAM = ["program.mjs", "program.cjs", "index.ts", "config.ts", "components", "package.json", "Pulumi.yaml"];
 /**
  * The node_modules folder with the Pulumi SDK. It is inside the checkout, or above it if the program is an
  * installed package.

@@ -1,7 +1,7 @@
-import { figure, label, LEFT, RIGHT, timeScale, WIDTH, bucketLength, niceTop, timeTicks } from "./chartParts";
-import { seconds } from "./reportTables";
-import type { RunReport } from "./runReport";
-import type { Availability } from "../load/loadLog";
+import { figure, label, LEFT, RIGHT, timeScale, WIDTH, bucketLength, niceTop, timeTicks } from "./chartParts.ts";
+import { seconds } from "./reportTables.ts";
+import type { RunReport } from "./runReport.ts";
+import type { Availability } from "../load/loadLog.ts";
 
 const TOP = 30;
 const PLOT = 150;

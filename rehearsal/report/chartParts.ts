@@ -1,6 +1,6 @@
-import { escapeHtml } from "../../components/cli/report/document";
+import { escapeHtml } from "../../components/cli/report/document.ts";
 
-import type { Availability } from "../load/loadLog";
+import type { Availability } from "../load/loadLog.ts";
 
 export const WIDTH = 960;
 export const LEFT = 84;

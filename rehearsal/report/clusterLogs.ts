@@ -1,13 +1,13 @@
 // Saves the pod logs and events of a failed rehearsal, because the cluster may be removed right afterwards.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listAt, nameOf, numberAt, textAt } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { podsPath } from "../../components/cluster/paths";
-import { clean } from "../../components/text/text";
-import { SOURCE_NAMESPACES } from "../source/install";
-import type { ClusterLogs } from "./runReport";
+import { listAt, nameOf, numberAt, textAt } from "../../components/cluster/fields.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../components/cluster/paths.ts";
+import { clean } from "../../components/text/text.ts";
+import { SOURCE_NAMESPACES } from "../source/install.ts";
+import type { ClusterLogs } from "./runReport.ts";
 
 const TAIL_LINES = "5000";
 

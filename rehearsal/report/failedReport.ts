@@ -1,21 +1,21 @@
 import { cpus, totalmem } from "node:os";
-import { programVersion } from "../../components/config/programVersion";
-import { availability, longestOutage, summarise, type LoadLog } from "../load/loadLog";
-import type { SourceParts } from "../source/sourceParts";
-import type { StageFailed, StageRun } from "../pulumi/runStages";
-import type { RehearsalOptions } from "../options/options";
-import { finalServers } from "../options/lastStage";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { spellCount } from "../objects/names";
-import { partOf } from "../tools/toolList";
-import { commandPlugin, kubernetesPlugin } from "../tools/tools";
-import { measuresOf } from "./measures";
-import { standInsOf, type UsedParts } from "./standIns";
-import type { RunReport } from "./runReport";
-import type { Claim } from "../claims/claim";
-import { failedByStage, hasPlannedOutages } from "../claims/unnoticedClaim";
-import { stagesClaim } from "../claims/runClaims";
-import { omittedClaims } from "./omittedClaims";
+import { programVersion } from "../../components/config/programVersion.ts";
+import { availability, longestOutage, summarise, type LoadLog } from "../load/loadLog.ts";
+import type { SourceParts } from "../source/sourceParts.ts";
+import type { StageFailed, StageRun } from "../pulumi/runStages.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { finalServers } from "../options/lastStage.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { spellCount } from "../objects/names.ts";
+import { partOf } from "../tools/toolList.ts";
+import { commandPlugin, kubernetesPlugin } from "../tools/tools.ts";
+import { measuresOf } from "./measures.ts";
+import { standInsOf, type UsedParts } from "./standIns.ts";
+import type { RunReport } from "./runReport.ts";
+import type { Claim } from "../claims/claim.ts";
+import { failedByStage, hasPlannedOutages } from "../claims/unnoticedClaim.ts";
+import { stagesClaim } from "../claims/runClaims.ts";
+import { omittedClaims } from "./omittedClaims.ts";
 
 /** The fields of the report that are known when the run begins. */
 export type RunFacts = Pick<

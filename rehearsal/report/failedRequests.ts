@@ -1,4 +1,4 @@
-import type { RunReport } from "./runReport";
+import type { RunReport } from "./runReport.ts";
 
 /** OpenBao is stopped on purpose in these stages. */
 const WITH_OUTAGE = ["cutover", "rollback"];

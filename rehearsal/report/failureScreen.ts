@@ -1,10 +1,10 @@
 // The last screen of a failed rehearsal: what failed and why, that production is not affected, and where to read more.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { clean } from "../../components/text/text";
-import { prose } from "../../components/text/prose";
-import { decisiveClaims } from "../claims/claim";
-import type { ClusterLogs, RunReport } from "./runReport";
+import { clean } from "../../components/text/text.ts";
+import { prose } from "../../components/text/prose.ts";
+import { decisiveClaims } from "../claims/claim.ts";
+import type { ClusterLogs, RunReport } from "./runReport.ts";
 
 /**
  * Returns why the rehearsal failed: the causes of the failed stage, or else each assertion that does not

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mkdir, writeFile } from "node:fs/promises";
-import { verdict, type RunReport } from "./runReport";
-import { htmlReport } from "./htmlReport";
-import { markdownReport } from "./reportTables";
-import { resultOf } from "../claims/claim";
-import { failedOutsideCutover } from "./failedRequests";
+import { verdict, type RunReport } from "./runReport.ts";
+import { htmlReport } from "./htmlReport.ts";
+import { markdownReport } from "./reportTables.ts";
+import { resultOf } from "../claims/claim.ts";
+import { failedOutsideCutover } from "./failedRequests.ts";
 
 /** Writes the report and logs its verdict. @returns the exit code */
 export async function finishRun(

@@ -1,8 +1,8 @@
-import { availabilityChart } from "./availabilityChart";
-import { renderHtml } from "../../components/cli/report/document";
-import { documentOf } from "./reportTables";
-import type { RunReport } from "./runReport";
-import { timelineChart } from "./timelineChart";
+import { availabilityChart } from "./availabilityChart.ts";
+import { renderHtml } from "../../components/cli/report/document.ts";
+import { documentOf } from "./reportTables.ts";
+import type { RunReport } from "./runReport.ts";
+import { timelineChart } from "./timelineChart.ts";
 
 /** The zoomed chart shows this much time before and after the outage. */
 const ZOOM_MARGIN_MS = 10_000;

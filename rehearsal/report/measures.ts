@@ -1,4 +1,4 @@
-import type { StageRun } from "../pulumi/runStages";
+import type { StageRun } from "../pulumi/runStages.ts";
 
 /** A measured duration and its goal. A busy machine may miss the goal, which is not an error. */
 interface Measure {

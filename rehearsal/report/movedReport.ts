@@ -1,13 +1,13 @@
-import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import type { LoadLog } from "../load/loadLog";
-import type { StageRun } from "../pulumi/runStages";
-import type { RehearsalOptions } from "../options/options";
-import { lastComparison, outcomeClaims, recordedFacts, type Outcome } from "../claims/outcome";
-import type { Claim } from "../claims/claim";
-import { eventsOf, type RunFacts, bareReport } from "./failedReport";
-import { stagesClaim } from "../claims/runClaims";
-import type { RunReport } from "./runReport";
+import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison.ts";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import type { LoadLog } from "../load/loadLog.ts";
+import type { StageRun } from "../pulumi/runStages.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { lastComparison, outcomeClaims, recordedFacts, type Outcome } from "../claims/outcome.ts";
+import type { Claim } from "../claims/claim.ts";
+import { eventsOf, type RunFacts, bareReport } from "./failedReport.ts";
+import { stagesClaim } from "../claims/runClaims.ts";
+import type { RunReport } from "./runReport.ts";
 
 interface ReportInputs {
   readonly options: RehearsalOptions;

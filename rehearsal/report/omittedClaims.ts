@@ -1,4 +1,4 @@
-import type { RehearsalOptions } from "../options/options";
+import type { RehearsalOptions } from "../options/options.ts";
 
 /**
  * Lists the checks that this rehearsal skips, compared with a default rehearsal on the cluster that the

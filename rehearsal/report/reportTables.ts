@@ -1,9 +1,9 @@
-import { renderMarkdown, type ReportDocument, type ReportTable } from "../../components/cli/report/document";
-import type { Comparison } from "../../components/cluster/stepFacts";
-import { verdict, type RunReport } from "./runReport";
-import { decisiveClaims, resultOf } from "../claims/claim";
-import { failedOutsideCutover } from "./failedRequests";
-import { causesOf } from "./failureScreen";
+import { renderMarkdown, type ReportDocument, type ReportTable } from "../../components/cli/report/document.ts";
+import type { Comparison } from "../../components/cluster/stepFacts.ts";
+import { verdict, type RunReport } from "./runReport.ts";
+import { decisiveClaims, resultOf } from "../claims/claim.ts";
+import { failedOutsideCutover } from "./failedRequests.ts";
+import { causesOf } from "./failureScreen.ts";
 
 const COMPARISON_LABELS: Readonly<Record<keyof Comparison, string>> = {
   equal: "Items that are equal",

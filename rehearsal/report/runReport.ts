@@ -1,5 +1,5 @@
-import { decisiveClaims, type Claim } from "../claims/claim";
-import type { Availability } from "../load/loadLog";
+import { decisiveClaims, type Claim } from "../claims/claim.ts";
+import type { Availability } from "../load/loadLog.ts";
 
 /** Everything that a report shows, as plain data. Numbers that were not measured are NaN (null once in JSON). */
 export interface RunReport {

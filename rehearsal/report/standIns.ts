@@ -1,8 +1,8 @@
-import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild";
-import type { ArgoCdKind } from "../argoCd/chartApplier";
-import type { RehearsalOptions } from "../options/options";
-import type { CommandPlugin } from "../tools/pluginHome";
-import { usesDelivery } from "../../components/config/deliveryConfig";
+import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild.ts";
+import type { ArgoCdKind } from "../argoCd/chartApplier.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import type { CommandPlugin } from "../tools/pluginHome.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
 
 /** The components with which a rehearsal ran. */
 export interface UsedParts {

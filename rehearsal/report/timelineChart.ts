@@ -1,7 +1,7 @@
-import { escapeHtml } from "../../components/cli/report/document";
-import { figure, label, LEFT, RIGHT, timeScale, WIDTH, timeTicks } from "./chartParts";
-import { seconds } from "./reportTables";
-import type { RunReport } from "./runReport";
+import { escapeHtml } from "../../components/cli/report/document.ts";
+import { figure, label, LEFT, RIGHT, timeScale, WIDTH, timeTicks } from "./chartParts.ts";
+import { seconds } from "./reportTables.ts";
+import type { RunReport } from "./runReport.ts";
 
 const ROW = 26;
 const TOP = 8;

@@ -1,15 +1,15 @@
-import { readJournal } from "../../components/cluster/journal";
-import { ciphertextClaim } from "../claims/ciphertextClaim";
-import type { Claim } from "../claims/claim";
-import { findActiveServer, withServers } from "../cluster/servers";
-import { loadLogs } from "../load/clientLoad";
-import { onRaftBetween, sinceSnapshot } from "../load/lostByRollback";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { finalServers, includesStage } from "../options/lastStage";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { baoSession } from "../source/baoSession";
-import { readSourceRootToken } from "../source/tokens";
-import type { Rehearsal } from "./setUp";
+import { readJournal } from "../../components/cluster/journal.ts";
+import { ciphertextClaim } from "../claims/ciphertextClaim.ts";
+import type { Claim } from "../claims/claim.ts";
+import { findActiveServer, withServers } from "../cluster/servers.ts";
+import { loadLogs } from "../load/clientLoad.ts";
+import { onRaftBetween, sinceSnapshot } from "../load/lostByRollback.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { finalServers, includesStage } from "../options/lastStage.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { baoSession } from "../source/baoSession.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 /** Checks the ciphertexts of all clients that the rehearsal has run so far, on the current leader. */
 export async function checkCiphertexts({ kube, options, runDir }: Rehearsal, when: string): Promise<Claim> {

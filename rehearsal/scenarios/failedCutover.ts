@@ -1,20 +1,20 @@
 // Rehearses `--undo-on-failure`: a cutover fails while the server is down, and the same command rolls it back.
-import { FAILPOINT } from "../../components/cluster/failpoint";
-import { isEntryOf, readJournal, ROLLBACK_END } from "../../components/cluster/journal";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { secretsPath } from "../../components/cluster/paths";
-import { SCRIPTS_SECRET } from "../../components/jobs/copyTemplate";
-import { sealStatus } from "../../components/openbao/openBaoStatus";
-import type { Claim } from "../claims/claim";
-import { withServer } from "../cluster/servers";
-import { readLoadLog } from "../load/clientLoad";
-import { longestOutage } from "../load/loadLog";
-import { verifyAcknowledged } from "../load/verifyAcknowledged";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { failureCauses } from "../pulumi/failureCause";
-import { lookSeconds, StageFailed, type StageRun } from "../pulumi/runStages";
-import { readSourceRootToken } from "../source/tokens";
-import type { Rehearsal } from "./setUp";
+import { FAILPOINT } from "../../components/cluster/failpoint.ts";
+import { isEntryOf, readJournal, ROLLBACK_END } from "../../components/cluster/journal.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { secretsPath } from "../../components/cluster/paths.ts";
+import { SCRIPTS_SECRET } from "../../components/jobs/copyTemplate.ts";
+import { sealStatus } from "../../components/openbao/openBaoStatus.ts";
+import type { Claim } from "../claims/claim.ts";
+import { withServer } from "../cluster/servers.ts";
+import { readLoadLog } from "../load/clientLoad.ts";
+import { longestOutage } from "../load/loadLog.ts";
+import { verifyAcknowledged } from "../load/verifyAcknowledged.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { failureCauses } from "../pulumi/failureCause.ts";
+import { lookSeconds, StageFailed, type StageRun } from "../pulumi/runStages.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 /**
  * Kills step flip before it changes anything. If a Job has copied the data, the server is stopped at that point, the

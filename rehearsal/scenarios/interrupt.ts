@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { failureGuard } from "../failures/failureGuard";
-import { CREATED_LABEL } from "../objects/namespaces";
-import { endRuns } from "../pulumi/pulumiRuns";
-import { onFirstSignal } from "../tools/signals";
-import { toolsReleased } from "../tools/releaseOnSignal";
-import { stopHelmController } from "../cluster/standIns";
+import { failureGuard } from "../failures/failureGuard.ts";
+import { CREATED_LABEL } from "../objects/namespaces.ts";
+import { endRuns } from "../pulumi/pulumiRuns.ts";
+import { onFirstSignal } from "../tools/signals.ts";
+import { toolsReleased } from "../tools/releaseOnSignal.ts";
+import { stopHelmController } from "../cluster/standIns.ts";
 
 /** How long Pulumi may take to exit after a signal. A running step stops when it reaches its next phase. */
 const GRACE_MS = 60_000;

@@ -3,16 +3,16 @@ import { spawnSync, type ChildProcess } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { quoteForShell } from "../../components/config/commands";
-import { cacheDir } from "../tools/cache";
-import { runLogged } from "../tools/childProcess";
-import { installCommand } from "../tools/installCommands";
-import { executablesOnPath } from "../tools/locate";
-import { takeLock } from "../tools/lock";
-import type { MissingItem } from "../tools/tools";
-import { dockerLack, kindFailure } from "./kindErrors";
-import { waitFor } from "../cluster/waitFor";
-import { signalGroup } from "../pulumi/pulumiRuns";
+import { quoteForShell } from "../../components/config/commands.ts";
+import { cacheDir } from "../tools/cache.ts";
+import { runLogged } from "../tools/childProcess.ts";
+import { installCommand } from "../tools/installCommands.ts";
+import { executablesOnPath } from "../tools/locate.ts";
+import { takeLock } from "../tools/lock.ts";
+import type { MissingItem } from "../tools/tools.ts";
+import { dockerLack, kindFailure } from "./kindErrors.ts";
+import { waitFor } from "../cluster/waitFor.ts";
+import { signalGroup } from "../pulumi/pulumiRuns.ts";
 
 /**
  * This name differs from the one in kind.yaml, so that a cluster that the user created from that file is
@@ -107,7 +107,7 @@ export class KindCluster {
     await this.kind("delete");
     if (this.removal !== undefined) throw new Error("the rehearsal was interrupted");
     this.log(`kind is creating the cluster ${CLUSTER}; the first time it pulls an image of about 1 GB ...`);
-    await this.kind("create", "--config", join(__dirname, "..", "kind.yaml"), "--wait", "5m");
+    await this.kind("create", "--config", join(import.meta.dirname, "..", "kind.yaml"), "--wait", "5m");
     this.isCreated = true;
   }
 

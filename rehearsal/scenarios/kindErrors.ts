@@ -1,6 +1,6 @@
 // Turns the output of a failed `docker info` or `kind create cluster` into its cause and a remedy.
-import { clean } from "../../components/text/text";
-import type { MissingItem } from "../tools/tools";
+import { clean } from "../../components/text/text.ts";
+import type { MissingItem } from "../tools/tools.ts";
 
 const MAX_LINE = 400;
 const MAX_DETAILS = 5;

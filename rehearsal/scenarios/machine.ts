@@ -1,14 +1,14 @@
 // Decides which kind of cluster a rehearsal uses on this machine, and finds the tools that are missing for
 // it.
 import { existsSync } from "node:fs";
-import { clusterBinaries } from "../cluster/cluster";
-import { kubeconfigPath } from "../cluster/layout";
-import type { OpenBaoBuild } from "../cluster/openBaoBuild";
-import type { RehearsalOptions } from "../options/options";
-import { installCommand } from "../tools/installCommands";
-import { executablesOnPath } from "../tools/locate";
-import { clientBinaries, fluxBinaries, lackingTools, type MissingItem } from "../tools/tools";
-import { hasKind, kindLacks } from "./kind";
+import { clusterBinaries } from "../cluster/cluster.ts";
+import { kubeconfigPath } from "../cluster/layout.ts";
+import type { OpenBaoBuild } from "../cluster/openBaoBuild.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { installCommand } from "../tools/installCommands.ts";
+import { executablesOnPath } from "../tools/locate.ts";
+import { clientBinaries, fluxBinaries, lackingTools, type MissingItem } from "../tools/tools.ts";
+import { hasKind, kindLacks } from "./kind.ts";
 
 /**
  * The properties of this machine that decide between kind and the cluster that the rehearsal builds itself.

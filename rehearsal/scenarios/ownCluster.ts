@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
-import type { KubeConfig } from "../../components/cluster/kubernetesLibrary";
-import { refuseForeign } from "../objects/namespaces";
-import { SOURCE_NAMESPACES } from "../source/install";
+import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient.ts";
+import type { KubeConfig } from "../../components/cluster/kubernetesLibrary.ts";
+import { refuseForeign } from "../objects/namespaces.ts";
+import { SOURCE_NAMESPACES } from "../source/install.ts";
 
 interface Named {
   readonly name: string;

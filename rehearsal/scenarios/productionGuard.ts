@@ -1,11 +1,11 @@
 // A rehearsal that imitates a production stack (`--like STACK`) must never run on production's cluster. This
 // file checks that before the rehearsal starts, repairs or deletes a cluster.
 import { existsSync, readFileSync } from "node:fs";
-import { isTransient, kubeClient, KubeError, loadKubeConfig } from "../../components/cluster/kubeClient";
-import { KubeConfig } from "../../components/cluster/kubernetesLibrary";
-import { kubeconfigPath } from "../cluster/layout";
-import type { Likeness } from "../like/likeness";
-import type { KindCluster } from "./kind";
+import { isTransient, kubeClient, KubeError, loadKubeConfig } from "../../components/cluster/kubeClient.ts";
+import { KubeConfig } from "../../components/cluster/kubernetesLibrary.ts";
+import { kubeconfigPath } from "../cluster/layout.ts";
+import type { Likeness } from "../like/likeness.ts";
+import type { KindCluster } from "./kind.ts";
 
 /**
  * Checks, without changing anything, that the rehearsal's cluster is not production's. That cluster is the

@@ -1,12 +1,12 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import type { UnsealKey } from "../../components/openbao/keys/keySecret";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { health, sealStatus } from "../../components/openbao/openBaoStatus";
-import { sendUnsealKey } from "../../components/server/unseal/giveKey";
-import { waitFor } from "../cluster/waitFor";
-import { isReady, PODS } from "../source/sourceServer";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import type { UnsealKey } from "../../components/openbao/keys/keySecret.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { health, sealStatus } from "../../components/openbao/openBaoStatus.ts";
+import { sendUnsealKey } from "../../components/server/unseal/giveKey.ts";
+import { waitFor } from "../cluster/waitFor.ts";
+import { isReady, PODS } from "../source/sourceServer.ts";
 
 const PLACED_SECONDS = 120;
 const UNSEAL_SECONDS = 240;

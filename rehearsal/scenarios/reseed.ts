@@ -1,21 +1,21 @@
-import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison";
-import { readJournal } from "../../components/cluster/journal";
-import { readKeySecret } from "../../components/openbao/keys/keySecret";
-import { unreviewedClaims } from "../claims/driftClaims";
-import { errorsClaim, stagesClaim } from "../claims/runClaims";
-import { abandonedStorageClaims } from "../claims/fileStorageClaim";
-import { leakClaim } from "../claims/leaks/leakClaim";
-import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
-import type { Claim } from "../claims/claim";
-import { bareReport, eventsOf, failedReport } from "../report/failedReport";
-import type { RunReport } from "../report/runReport";
-import { KEY_SECRET } from "../objects/names";
-import { installReseedJob } from "../source/reseedJob";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { clusterIdOf, withServer } from "../cluster/servers";
-import { rollbackClaim } from "../claims/rollbackClaim";
-import { claimsOfReseed, keysInGitClaim } from "../claims/reseedClaims";
-import type { Rehearsal } from "./setUp";
+import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison.ts";
+import { readJournal } from "../../components/cluster/journal.ts";
+import { readKeySecret } from "../../components/openbao/keys/keySecret.ts";
+import { unreviewedClaims } from "../claims/driftClaims.ts";
+import { errorsClaim, stagesClaim } from "../claims/runClaims.ts";
+import { abandonedStorageClaims } from "../claims/fileStorageClaim.ts";
+import { leakClaim } from "../claims/leaks/leakClaim.ts";
+import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages.ts";
+import type { Claim } from "../claims/claim.ts";
+import { bareReport, eventsOf, failedReport } from "../report/failedReport.ts";
+import type { RunReport } from "../report/runReport.ts";
+import { KEY_SECRET } from "../objects/names.ts";
+import { installReseedJob } from "../source/reseedJob.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { clusterIdOf, withServer } from "../cluster/servers.ts";
+import { rollbackClaim } from "../claims/rollbackClaim.ts";
+import { claimsOfReseed, keysInGitClaim } from "../claims/reseedClaims.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 /**
  * Rehearses the migration method reseed, which discards the old store and lets the user's Jobs fill a new,

@@ -1,16 +1,16 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
-import { podsPath } from "../../components/cluster/paths";
-import { volumeFolder } from "../cluster/claimVolume";
-import { dataClaim, firstPod } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { type ConnectionSettings, withServer, clusterIdOf } from "../cluster/servers";
-import { waitForServerAnswer } from "../source/sourceServer";
-import { readSourceRootToken } from "../source/tokens";
-import { scale } from "../../components/server/podControl";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer.ts";
+import { podsPath } from "../../components/cluster/paths.ts";
+import { volumeFolder } from "../cluster/claimVolume.ts";
+import { dataClaim, firstPod } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { type ConnectionSettings, withServer, clusterIdOf } from "../cluster/servers.ts";
+import { waitForServerAnswer } from "../source/sourceServer.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import { scale } from "../../components/server/podControl.ts";
 
 const SNAPSHOT_MS = 600_000;
 const POD_SECONDS = 120;

@@ -1,26 +1,26 @@
 // Rehearses a rollback that keeps every write. In addition to the client's writes, a simulated administrator
 // makes changes on Raft that a naive copy would miss: new mounts, a new policy, a new namespace and a deleted
 // secret.
-import { isEntryOf, readJournal } from "../../components/cluster/journal";
-import type { WriteKeepingMode } from "../../components/config/rollbackMode";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
-import type { Claim } from "../claims/claim";
-import { formerValuesClaim, readInstalled, type Installed } from "../claims/formerValuesClaim";
-import { ledgerClaims } from "../claims/ledgerClaims";
-import { findActiveServer, withServers } from "../cluster/servers";
-import { readLoadLog } from "../load/clientLoad";
-import { longestOutage } from "../load/loadLog";
-import { verifyAcknowledged } from "../load/verifyAcknowledged";
-import { spellCount } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { finalServers } from "../options/lastStage";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { failureReason } from "../pulumi/errorLines";
-import type { RollbackHooks } from "../pulumi/runStages";
-import { baoSession, type BaoSession } from "../source/baoSession";
-import { readSourceRootToken } from "../source/tokens";
-import type { Rehearsal } from "./setUp";
+import { isEntryOf, readJournal } from "../../components/cluster/journal.ts";
+import type { WriteKeepingMode } from "../../components/config/rollbackMode.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus.ts";
+import type { Claim } from "../claims/claim.ts";
+import { formerValuesClaim, readInstalled, type Installed } from "../claims/formerValuesClaim.ts";
+import { ledgerClaims } from "../claims/ledgerClaims.ts";
+import { findActiveServer, withServers } from "../cluster/servers.ts";
+import { readLoadLog } from "../load/clientLoad.ts";
+import { longestOutage } from "../load/loadLog.ts";
+import { verifyAcknowledged } from "../load/verifyAcknowledged.ts";
+import { spellCount } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { finalServers } from "../options/lastStage.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { failureReason } from "../pulumi/errorLines.ts";
+import type { RollbackHooks } from "../pulumi/runStages.ts";
+import { baoSession, type BaoSession } from "../source/baoSession.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 /** The name of the mounts and of the policy that are created while the server is on Raft. */
 const NEW = "made-on-raft";

@@ -1,21 +1,21 @@
-import { readJournal } from "../../components/cluster/journal";
-import type { Claim } from "../claims/claim";
-import { identityTokenClaim } from "../claims/identityTokenClaim";
-import { leakClaim } from "../claims/leaks/leakClaim";
-import { generatedContentClaim } from "../claims/outcome";
-import { readsClaim } from "../claims/readsClaim";
-import { errorsClaim, noChangeClaim, stagesClaim } from "../claims/runClaims";
-import { withServer } from "../cluster/servers";
-import type { LoadLog } from "../load/loadLog";
-import { verifyAcknowledged } from "../load/verifyAcknowledged";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import type { StageRun } from "../pulumi/runStages";
-import { bareReport, eventsOf } from "../report/failedReport";
-import type { RunReport } from "../report/runReport";
-import { readSourceRootToken } from "../source/tokens";
-import { verifySource } from "../source/verifySource";
-import { checkCiphertexts } from "./ciphertexts";
-import type { Rehearsal } from "./setUp";
+import { readJournal } from "../../components/cluster/journal.ts";
+import type { Claim } from "../claims/claim.ts";
+import { identityTokenClaim } from "../claims/identityTokenClaim.ts";
+import { leakClaim } from "../claims/leaks/leakClaim.ts";
+import { generatedContentClaim } from "../claims/outcome.ts";
+import { readsClaim } from "../claims/readsClaim.ts";
+import { errorsClaim, noChangeClaim, stagesClaim } from "../claims/runClaims.ts";
+import { withServer } from "../cluster/servers.ts";
+import type { LoadLog } from "../load/loadLog.ts";
+import { verifyAcknowledged } from "../load/verifyAcknowledged.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import type { StageRun } from "../pulumi/runStages.ts";
+import { bareReport, eventsOf } from "../report/failedReport.ts";
+import type { RunReport } from "../report/runReport.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import { verifySource } from "../source/verifySource.ts";
+import { checkCiphertexts } from "./ciphertexts.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 interface RolledBack {
   /** The runs, of which the rollback is the last. */

@@ -1,12 +1,12 @@
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { rolesFor, type RbacObject } from "../../docs/generate/roles";
-import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
-import { ARGO_NAMESPACE, FLUX_NAMESPACE } from "../objects/gitOps";
-import { componentKubeconfig } from "../cluster/kubeconfigs";
-import { RUNNER } from "../cluster/pki";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { rolesFor, type RbacObject } from "../../docs/generate/roles.ts";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options.ts";
+import { ARGO_NAMESPACE, FLUX_NAMESPACE } from "../objects/gitOps.ts";
+import { componentKubeconfig } from "../cluster/kubeconfigs.ts";
+import { RUNNER } from "../cluster/pki.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 
 /**
  * Grants the Kubernetes user that runs Pulumi only the Roles of docs/role.yaml, so that a permission missing

@@ -1,27 +1,27 @@
-import { readJournal } from "../../components/cluster/journal";
-import { readUnsealKey } from "../../components/openbao/keys/keySecret";
-import { merged } from "../../components/release/values/mergeValues";
-import type { Claim } from "../claims/claim";
+import { readJournal } from "../../components/cluster/journal.ts";
+import { readUnsealKey } from "../../components/openbao/keys/keySecret.ts";
+import { merged } from "../../components/release/values/mergeValues.ts";
+import type { Claim } from "../claims/claim.ts";
 import {
   freedClaims,
   keptWritesClaim,
   ownCheckClaims,
   requestsClaim,
   routingClaim,
-} from "../claims/failureClaims";
-import { identityTokenClaim } from "../claims/identityTokenClaim";
-import { readsClaim } from "../claims/readsClaim";
-import { FAILURE_KINDS } from "../failures/failures";
-import type { LandedCluster, ServerPod } from "../failures/landedCluster";
-import { observeFailure } from "../failures/observeFailure";
-import { whyNoLimit, whyNotCaused } from "../failures/scope";
-import { firstPod, KEY_SECRET } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { FAILURES } from "../options/failures";
-import { shareKeys } from "../options/seal";
-import { PODS } from "../source/sourceServer";
-import { checkCiphertexts } from "./ciphertexts";
-import type { Rehearsal } from "./setUp";
+} from "../claims/failureClaims.ts";
+import { identityTokenClaim } from "../claims/identityTokenClaim.ts";
+import { readsClaim } from "../claims/readsClaim.ts";
+import { FAILURE_KINDS } from "../failures/failures.ts";
+import type { LandedCluster, ServerPod } from "../failures/landedCluster.ts";
+import { observeFailure } from "../failures/observeFailure.ts";
+import { whyNoLimit, whyNotCaused } from "../failures/scope.ts";
+import { firstPod, KEY_SECRET } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { FAILURES } from "../options/failures.ts";
+import { shareKeys } from "../options/seal.ts";
+import { PODS } from "../source/sourceServer.ts";
+import { checkCiphertexts } from "./ciphertexts.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 export interface SurvivedFailures {
   readonly claims: readonly Claim[];

@@ -1,18 +1,18 @@
 import { join } from "node:path";
-import { deliveryInfo } from "../../components/release/deliveryInfo";
-import type { MigrationConfig } from "../../components/config/configSchema";
-import { TRANSIT_CACHE_CHECK } from "../../components/run/stepInput";
-import type { RehearsalOptions } from "../options/options";
-import { HELM_RELEASE_FILE, OVERLAY_FILES, VALUES_FILE, VARIABLES_FILE } from "../source/platformFiles";
-import { type SourceContent, namespaceNames } from "../source/content";
-import { ONE_KEY, shareKeys, type UnsealSetup } from "../options/seal";
-import { useSops } from "../source/sopsCheckout";
-import { TLS_CONFIG } from "../cluster/servers";
-import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod";
-import { LATE } from "../source/loadEngines";
-import { REBUILT, RESEED_JOB } from "../source/reseedJob";
-import { usesDelivery } from "../../components/config/deliveryConfig";
+import { deliveryInfo } from "../../components/release/deliveryInfo.ts";
+import type { MigrationConfig } from "../../components/config/configSchema.ts";
+import { TRANSIT_CACHE_CHECK } from "../../components/run/stepInput.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { HELM_RELEASE_FILE, OVERLAY_FILES, VALUES_FILE, VARIABLES_FILE } from "../source/platformFiles.ts";
+import { type SourceContent, namespaceNames } from "../source/content.ts";
+import { ONE_KEY, shareKeys, type UnsealSetup } from "../options/seal.ts";
+import { useSops } from "../source/sopsCheckout.ts";
+import { TLS_CONFIG } from "../cluster/servers.ts";
+import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts.ts";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { LATE } from "../source/loadEngines.ts";
+import { REBUILT, RESEED_JOB } from "../source/reseedJob.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
 
 /**
  * The mounts that are lost with the migration method reseed, which starts with an empty store: every mount in

@@ -1,16 +1,16 @@
 // Checks what an untidy source server has beside its storage entries: the user's files, and an audit device that was
 // enabled through the API. A tidy source gets none of these claims.
-import { apiAuditClaim } from "../claims/apiAuditClaim";
-import type { Claim } from "../claims/claim";
-import { userFilesClaim } from "../claims/userFilesClaim";
-import { findActiveServer, withServers } from "../cluster/servers";
-import { finalServers } from "../options/lastStage";
-import { apiAuditFile } from "../source/apiAuditDevice";
-import { baoSession } from "../source/baoSession";
-import { shellInPod } from "../source/podShell";
-import { readSourceRootToken } from "../source/tokens";
-import { firstDataVolume, readUserFiles } from "../source/userFiles";
-import type { Rehearsal } from "./setUp";
+import { apiAuditClaim } from "../claims/apiAuditClaim.ts";
+import type { Claim } from "../claims/claim.ts";
+import { userFilesClaim } from "../claims/userFilesClaim.ts";
+import { findActiveServer, withServers } from "../cluster/servers.ts";
+import { finalServers } from "../options/lastStage.ts";
+import { apiAuditFile } from "../source/apiAuditDevice.ts";
+import { baoSession } from "../source/baoSession.ts";
+import { shellInPod } from "../source/podShell.ts";
+import { readSourceRootToken } from "../source/tokens.ts";
+import { firstDataVolume, readUserFiles } from "../source/userFiles.ts";
+import type { Rehearsal } from "./setUp.ts";
 
 /** @param when begins the claim, as in "after the rollback" */
 export async function checkUserFiles(

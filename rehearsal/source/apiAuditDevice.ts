@@ -1,10 +1,10 @@
 // An audit device that only the store's audit table knows, and no server config. Before OpenBao 2.4, every device was
 // enabled in that way.
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { until } from "../../components/run/until";
-import type { SourceNames } from "../objects/names";
-import type { BaoSession } from "./baoSession";
-import { mountedFolders, runScript, shellInPod } from "./podShell";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { until } from "../../components/run/until.ts";
+import type { SourceNames } from "../objects/names.ts";
+import type { BaoSession } from "./baoSession.ts";
+import { mountedFolders, runScript, shellInPod } from "./podShell.ts";
 
 const DEVICE = "enabled-by-api";
 const SETTING = "unsafe_allow_api_audit_creation";

@@ -1,4 +1,4 @@
-import type { OpenBao, OpenBaoReply } from "../../components/openbao/openBaoClient";
+import type { OpenBao, OpenBaoReply } from "../../components/openbao/openBaoClient.ts";
 
 /**
  * Sends requests to OpenBao with one token in one OpenBao namespace. An error status throws unless the caller

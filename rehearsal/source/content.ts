@@ -1,5 +1,5 @@
-import { randomStream, type RandomStream } from "./randomStream";
-import { NAMESPACES } from "../objects/names";
+import { randomStream, type RandomStream } from "./randomStream.ts";
+import { NAMESPACES } from "../objects/names.ts";
 
 /**
  * The prefix of every generated secret value. Nothing else in the project or the cluster starts with it, so a

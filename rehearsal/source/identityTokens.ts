@@ -1,6 +1,6 @@
-import type { BaoSession } from "./baoSession";
-import { namespaceNames, type SourceContent } from "./content";
-import { amendWitness } from "./loadEngines";
+import type { BaoSession } from "./baoSession.ts";
+import { namespaceNames, type SourceContent } from "./content.ts";
+import { amendWitness } from "./loadEngines.ts";
 
 /** The issuers of identity tokens in the root namespace and in a child namespace. Nothing contacts these hosts. */
 export const ROOT_ISSUER = "https://id.rehearsal.example";

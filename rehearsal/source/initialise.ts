@@ -1,10 +1,10 @@
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
-import { KEY_SECRET } from "../objects/names";
-import { hasKeysOutside, isAutoUnseal, shareKeys, type SourceSeal } from "../options/seal";
-import { OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces";
-import { waitUntilActive } from "./sourceServer";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { sealStatus, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { KEY_SECRET } from "../objects/names.ts";
+import { hasKeysOutside, isAutoUnseal, shareKeys, type SourceSeal } from "../options/seal.ts";
+import { OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { waitUntilActive } from "./sourceServer.ts";
 
 /** The API path of the Secret that stores the unseal keys and the token. */
 export const KEYS_PATH = `/api/v1/namespaces/${SOURCE_NAMESPACE}/secrets/${KEY_SECRET.name}`;

@@ -1,18 +1,18 @@
 import { createHash } from "node:crypto";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { removeFlux } from "./removeFlux";
-import { LOAD_NAMESPACE } from "../objects/clientObjects";
-import { removeApplications } from "./removeApplications";
-import { baoSession, type BaoSession } from "./baoSession";
-import { NAMESPACES, firstPod, KEY_SECRET, KEY_SERVER, PLATFORM_NAMES, type TOKENS } from "../objects/names";
-import type { SourceContent } from "./content";
-import { loadEngines, loadJwtAuth, loadTempNames } from "./loadEngines";
-import { loadKv, mountKv, writeOverLimit } from "./loadKv";
-import { loadIdentityTokens } from "./identityTokens";
-import { initialise, type InitReply, KEYS_PATH } from "./initialise";
-import { issuerRuns, startIssuer } from "./jwtIssuer";
-import { PLATFORM_TREE, platformObjects, sourceRelease, type SourceVariant } from "./platformFiles";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { removeFlux } from "./removeFlux.ts";
+import { LOAD_NAMESPACE } from "../objects/clientObjects.ts";
+import { removeApplications } from "./removeApplications.ts";
+import { baoSession, type BaoSession } from "./baoSession.ts";
+import { NAMESPACES, firstPod, KEY_SECRET, KEY_SERVER, PLATFORM_NAMES, type TOKENS } from "../objects/names.ts";
+import type { SourceContent } from "./content.ts";
+import { loadEngines, loadJwtAuth, loadTempNames } from "./loadEngines.ts";
+import { loadKv, mountKv, writeOverLimit } from "./loadKv.ts";
+import { loadIdentityTokens } from "./identityTokens.ts";
+import { initialise, type InitReply, KEYS_PATH } from "./initialise.ts";
+import { issuerRuns, startIssuer } from "./jwtIssuer.ts";
+import { PLATFORM_TREE, platformObjects, sourceRelease, type SourceVariant } from "./platformFiles.ts";
 import {
   setReclaimPolicy,
   collectionOf,
@@ -20,19 +20,19 @@ import {
   refuseForeign,
   removeNamespaces,
   SOURCE_NAMESPACE,
-} from "../objects/namespaces";
-import { hasKeysOutside, ONE_KEY, sealText, hookOf } from "../options/seal";
-import { STAND_IN_CHARTS } from "./sourceChart";
-import { sealSecrets } from "./sourceSecrets";
-import { type ApplyChart, helmApplier, waitForPodReady, waitForServerAnswer } from "./sourceServer";
-import { connectToServer } from "../cluster/servers";
-import { tlsSecret } from "./sourceTls";
-import { documentedToken, keepRootToken, makeLoadNamespace, makeLoadToken } from "./tokens";
-import { shellInPod } from "./podShell";
-import { enableApiAuditDevice } from "./apiAuditDevice";
-import { firstDataVolume, writeUserFiles } from "./userFiles";
-import { upgradeSource } from "./upgradeSource";
-import { usesDelivery } from "../../components/config/deliveryConfig";
+} from "../objects/namespaces.ts";
+import { hasKeysOutside, ONE_KEY, sealText, hookOf } from "../options/seal.ts";
+import { STAND_IN_CHARTS } from "./sourceChart.ts";
+import { sealSecrets } from "./sourceSecrets.ts";
+import { type ApplyChart, helmApplier, waitForPodReady, waitForServerAnswer } from "./sourceServer.ts";
+import { connectToServer } from "../cluster/servers.ts";
+import { tlsSecret } from "./sourceTls.ts";
+import { documentedToken, keepRootToken, makeLoadNamespace, makeLoadToken } from "./tokens.ts";
+import { shellInPod } from "./podShell.ts";
+import { enableApiAuditDevice } from "./apiAuditDevice.ts";
+import { firstDataVolume, writeUserFiles } from "./userFiles.ts";
+import { upgradeSource } from "./upgradeSource.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
 
 /** The namespace annotation that records which content a completed installation loaded. */
 const CONTENT_ANNOTATION = "openbao-raft-migration/content";

@@ -1,13 +1,13 @@
 import { generateKeyPairSync, sign } from "node:crypto";
-import { numberAt } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { placeScript } from "../cluster/placeProgram";
-import { LOAD_NAMESPACE, scriptSpec } from "../objects/clientObjects";
-import { NODE_IMAGE } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { secret, type TextSecret } from "./sourceSecrets";
-import { newCertificate } from "./sourceTls";
+import { numberAt } from "../../components/cluster/fields.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { placeScript } from "../cluster/placeProgram.ts";
+import { LOAD_NAMESPACE, scriptSpec } from "../objects/clientObjects.ts";
+import { NODE_IMAGE } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { secret, type TextSecret } from "./sourceSecrets.ts";
+import { newCertificate } from "./sourceTls.ts";
 
 /**
  * A JWT issuer that the source server trusts. Its private key is discarded after it has signed a single JWT.

@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { podsPath } from "../../components/cluster/paths";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { baoSession } from "./baoSession";
-import { KEY_SERVER } from "../objects/names";
-import { OWN_LABELS } from "../objects/namespaces";
-import { waitUntilActive, isReady, type Pod } from "./sourceServer";
-import { openBaoInPod } from "../cluster/servers";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../components/cluster/paths.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { baoSession } from "./baoSession.ts";
+import { KEY_SERVER } from "../objects/names.ts";
+import { OWN_LABELS } from "../objects/namespaces.ts";
+import { waitUntilActive, isReady, type Pod } from "./sourceServer.ts";
+import { openBaoInPod } from "../cluster/servers.ts";
 
 const { namespace, release: name, mount, key } = KEY_SERVER;
 const POD = `${name}-0`;

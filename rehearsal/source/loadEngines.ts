@@ -1,10 +1,10 @@
-import { until } from "../../components/run/until";
-import type { BaoSession } from "./baoSession";
-import { canaryText, KV1_MOUNT, KV2_MOUNT, namespaceNames, type SourceContent } from "./content";
-import type { Issuer } from "./jwtIssuer";
-import { mountKv2 } from "./loadKv";
-import { randomStream } from "./randomStream";
-import { loadReader, type Reader } from "./reader";
+import { until } from "../../components/run/until.ts";
+import type { BaoSession } from "./baoSession.ts";
+import { canaryText, KV1_MOUNT, KV2_MOUNT, namespaceNames, type SourceContent } from "./content.ts";
+import type { Issuer } from "./jwtIssuer.ts";
+import { mountKv2 } from "./loadKv.ts";
+import { randomStream } from "./randomStream.ts";
+import { loadReader, type Reader } from "./reader.ts";
 
 /**
  * The path of the witness, a KV v2 secret. It stores the values that cannot be regenerated from the

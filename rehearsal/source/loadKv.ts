@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { type BaoSession, urlPath } from "./baoSession";
+import { type BaoSession, urlPath } from "./baoSession.ts";
 import {
   canaryText,
   KV1_MOUNT,
@@ -8,9 +8,9 @@ import {
   namespaceNames,
   type KvEntry,
   type SourceContent,
-} from "./content";
-import { inParallel } from "./inParallel";
-import { randomStream } from "./randomStream";
+} from "./content.ts";
+import { inParallel } from "./inParallel.ts";
+import { randomStream } from "./randomStream.ts";
 
 const LANES = 16;
 const UPGRADE_SECONDS = 20;

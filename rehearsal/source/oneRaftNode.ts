@@ -1,7 +1,7 @@
 // The Helm values of a source server that is one Raft node, as users write them. They have none of the settings that
 // several nodes need, because the migration has to derive those.
 import { type Document, parseDocument } from "yaml";
-import type { ChartMode } from "../options/options";
+import type { ChartMode } from "../options/options.ts";
 
 const SERVER = ["spec", "values", "server"];
 const STANDALONE = [...SERVER, "standalone"];

@@ -12,10 +12,10 @@ import {
   releaseText,
   VALUES_FILE,
   type SourceVariant,
-} from "./platformFiles";
-import { amount } from "../../components/text/text";
-import { isolatedGitEnv } from "../tools/isolatedGit";
-import { usesDelivery } from "../../components/config/deliveryConfig";
+} from "./platformFiles.ts";
+import { amount } from "../../components/text/text.ts";
+import { isolatedGitEnv } from "../tools/isolatedGit.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
 
 const GIT_SECONDS = 30;
 const git = gitAs("Platform");

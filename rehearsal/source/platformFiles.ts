@@ -1,28 +1,28 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, parse, parseAllDocuments, parseDocument, stringify, type Document } from "yaml";
-import type { HelmReleaseRef, ReleaseName } from "../../components/release/release";
-import { helmReleaseEdit } from "../../components/checkout/helmReleaseEdit";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { SMALL_STORAGE_CLASS } from "../cluster/layout";
-import { PLATFORM_NAMES, type PROBES, type SourceNames } from "../objects/names";
-import { CHART_AROUND } from "./sourceChart";
-import type { ChartMode } from "../options/options";
-import { isAutoUnseal, ONE_KEY, type UnsealSetup } from "../options/seal";
-import { onOneRaftNode } from "./oneRaftNode";
-import { withSeal } from "./sealValues";
-import { TLS_CA_FILE } from "../cluster/servers";
-import { withTls } from "./sourceTls";
-import type { SourceStorageKind } from "../options/rehearsedMethod";
-import { merged } from "../../components/release/values/mergeValues";
-import { usesDelivery } from "../../components/config/deliveryConfig";
+import type { HelmReleaseRef, ReleaseName } from "../../components/release/release.ts";
+import { helmReleaseEdit } from "../../components/checkout/helmReleaseEdit.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { SMALL_STORAGE_CLASS } from "../cluster/layout.ts";
+import { PLATFORM_NAMES, type PROBES, type SourceNames } from "../objects/names.ts";
+import { CHART_AROUND } from "./sourceChart.ts";
+import type { ChartMode } from "../options/options.ts";
+import { isAutoUnseal, ONE_KEY, type UnsealSetup } from "../options/seal.ts";
+import { onOneRaftNode } from "./oneRaftNode.ts";
+import { withSeal } from "./sealValues.ts";
+import { TLS_CA_FILE } from "../cluster/servers.ts";
+import { withTls } from "./sourceTls.ts";
+import type { SourceStorageKind } from "../options/rehearsedMethod.ts";
+import { merged } from "../../components/release/values/mergeValues.ts";
+import { usesDelivery } from "../../components/config/deliveryConfig.ts";
 
 /**
  * The folder with the files of the sample GitOps repository as they are before the migration, including
  * comments. The rehearsal applies these files to the cluster, and the migration (in stage land) edits a copy
  * of them.
  */
-export const PLATFORM_TREE = join(__dirname, "platform");
+export const PLATFORM_TREE = join(import.meta.dirname, "platform");
 
 /** The folder that both clusters read, each through its overlay. */
 export const BASE_FOLDER = "k8s/bases";

@@ -2,12 +2,12 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { firstPod, type SourceNames } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { toolPath } from "../tools/tools";
-import { PODS } from "./sourceServer";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { firstPod, type SourceNames } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { toolPath } from "../tools/tools.ts";
+import { PODS } from "./sourceServer.ts";
 
 const COMMAND_SECONDS = 120;
 const CONTAINER = "openbao";

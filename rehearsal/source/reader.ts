@@ -1,6 +1,6 @@
-import type { BaoSession } from "./baoSession";
-import { canaryText } from "./content";
-import { randomStream } from "./randomStream";
+import type { BaoSession } from "./baoSession.ts";
+import { canaryText } from "./content.ts";
+import { randomStream } from "./randomStream.ts";
 
 /**
  * A test user who may read one secret. A successful login and read shows that the mount, the auth method, the

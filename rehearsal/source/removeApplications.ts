@@ -1,8 +1,8 @@
-import { nameOf } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { APPLICATIONS } from "../objects/gitOps";
-import { isCreatedByRehearsal } from "../objects/namespaces";
-import { ignoreStatus, listIfKnown } from "../objects/requests";
+import { nameOf } from "../../components/cluster/fields.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { APPLICATIONS } from "../objects/gitOps.ts";
+import { isCreatedByRehearsal } from "../objects/namespaces.ts";
+import { ignoreStatus, listIfKnown } from "../objects/requests.ts";
 
 /**
  * Removes the rehearsal's Argo CD Applications, and not the objects that they manage. If they remained, the

@@ -1,7 +1,7 @@
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { isCreatedByRehearsal, removeReleases, SOURCE_NAMESPACE } from "../objects/namespaces";
-import { FLUX_NAMESPACE, KUSTOMIZATIONS, SOURCE } from "../objects/gitOps";
-import { ignoreStatus, listIfKnown } from "../objects/requests";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { isCreatedByRehearsal, removeReleases, SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { FLUX_NAMESPACE, KUSTOMIZATIONS, SOURCE } from "../objects/gitOps.ts";
+import { ignoreStatus, listIfKnown } from "../objects/requests.ts";
 
 const GONE_SECONDS = 60;
 const SOURCES = `/apis/source.toolkit.fluxcd.io/v1/namespaces/${SOURCE_NAMESPACE}`;

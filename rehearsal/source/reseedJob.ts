@@ -1,9 +1,9 @@
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { OPERATOR, SAMPLE_KEY, SAMPLE_ROLE } from "../standins/externalSecrets/objects";
-import { LOAD_NAMESPACE } from "../objects/clientObjects";
-import { KEY_SECRET, openBaoImage, type SourceNames } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { OPERATOR, SAMPLE_KEY, SAMPLE_ROLE } from "../standins/externalSecrets/objects.ts";
+import { LOAD_NAMESPACE } from "../objects/clientObjects.ts";
+import { KEY_SECRET, openBaoImage, type SourceNames } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 
 /**
  * The name of a CronJob that imitates a user's configuration job, which fills the new, empty store with the

@@ -1,6 +1,6 @@
 import { type Document, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
-import { KEY_SERVER } from "../objects/names";
-import { ONE_KEY, shareKeys, type UnsealSetup, hookOf } from "../options/seal";
+import { KEY_SERVER } from "../objects/names.ts";
+import { ONE_KEY, shareKeys, type UnsealSetup, hookOf } from "../options/seal.ts";
 
 /** The Secret that auto-unseal needs. It contains either the static key or the token for the key server. */
 export const SEAL_SECRET = { name: "openbao-seal", key: "seal-key", token: "seal-token" };

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { generateKeyPairSync } from "node:crypto";
-import { ensureTools, toolPath } from "../tools/tools";
-import { gitAs } from "./platformCheckout";
+import { ensureTools, toolPath } from "../tools/tools.ts";
+import { gitAs } from "./platformCheckout.ts";
 
 /** The path of the encrypted copy of the key Secret in the sample GitOps repository. */
 export const KEY_FILE = "k8s/providers/hetzner/infrastructure/controllers/openbao/unseal.sops.yaml";

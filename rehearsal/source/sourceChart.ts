@@ -14,7 +14,7 @@ export interface SourceChart {
 
 const NAME = "openbao";
 /** The folder that contains this project's stand-in chart. */
-export const STAND_IN_CHARTS = join(__dirname, "..", "standins", "chart");
+export const STAND_IN_CHARTS = join(import.meta.dirname, "..", "standins", "chart");
 
 /**
  * Copies the chart at `path` (a folder or a .tgz) into the run folder, so that later changes to the original

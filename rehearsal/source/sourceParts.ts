@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { parseAllDocuments } from "yaml";
-import { textAt } from "../../components/cluster/fields";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import type { RehearsalOptions } from "../options/options";
-import { OPENBAO_VERSION } from "../objects/names";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
-import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild";
-import { chartAround, chartFor, type SourceChart } from "./sourceChart";
-import { compareVersions } from "../../components/text/version";
+import { textAt } from "../../components/cluster/fields.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import type { RehearsalOptions } from "../options/options.ts";
+import { OPENBAO_VERSION } from "../objects/names.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild.ts";
+import { chartAround, chartFor, type SourceChart } from "./sourceChart.ts";
+import { compareVersions } from "../../components/text/version.ts";
 
 /**
  * The components from which the source server is installed. Each is supplied by the user or by this project.

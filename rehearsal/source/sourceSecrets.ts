@@ -1,11 +1,11 @@
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { PLACEHOLDER } from "../../components/openbao/keys/keySecret";
-import { installKeyServer, newKey } from "./keyServer";
-import { KEY_SECRET, openBaoImage } from "../objects/names";
-import { shareKeys, type SourceSeal } from "../options/seal";
-import { SEAL_SECRET } from "./sealValues";
-import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { PLACEHOLDER } from "../../components/openbao/keys/keySecret.ts";
+import { installKeyServer, newKey } from "./keyServer.ts";
+import { KEY_SECRET, openBaoImage } from "../objects/names.ts";
+import { shareKeys, type SourceSeal } from "../options/seal.ts";
+import { SEAL_SECRET } from "./sealValues.ts";
+import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 
 export type TextSecret = KubeObject & { readonly stringData: Readonly<Record<string, string>> };
 

@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument, YAMLSeq } from "yaml";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { makeServerPki } from "../cluster/pki";
-import type { SourceNames } from "../objects/names";
-import { TLS_SECRET, TLS_FOLDER, TLS_CA_FILE } from "../cluster/servers";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { makeServerPki } from "../cluster/pki.ts";
+import type { SourceNames } from "../objects/names.ts";
+import { TLS_SECRET, TLS_FOLDER, TLS_CA_FILE } from "../cluster/servers.ts";
 
 const MOST_REPLICAS = 7;
 

@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { clientAccount, LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../objects/clientObjects";
-import { SAMPLE_ROLE, sampleRole } from "../standins/externalSecrets/objects";
-import type { BaoSession } from "./baoSession";
-import { IDENTITY_ROLE } from "./identityTokens";
-import { collectionOf, OWN_LABELS } from "../objects/namespaces";
-import { runScript, type Shell } from "./podShell";
-import { secret } from "./sourceSecrets";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { clientAccount, LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../objects/clientObjects.ts";
+import { SAMPLE_ROLE, sampleRole } from "../standins/externalSecrets/objects.ts";
+import type { BaoSession } from "./baoSession.ts";
+import { IDENTITY_ROLE } from "./identityTokens.ts";
+import { collectionOf, OWN_LABELS } from "../objects/namespaces.ts";
+import { runScript, type Shell } from "./podShell.ts";
+import { secret } from "./sourceSecrets.ts";
 
 const PERIOD = "72h";
 export const ROOT_TOKEN_SECRET = "openbao-root-token";

@@ -1,10 +1,10 @@
 // The files that an administrator has left on the source server's data volume, beside the file storage. The scripts
 // run in the server's pod, and use only programs that the UBI image has too, so neither find nor tar.
 import { gzipSync } from "node:zlib";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { tarBytes } from "../cluster/tar";
-import type { SourceNames } from "../objects/names";
-import { mountedFolders, runScript, type Shell, shellInPod } from "./podShell";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { tarBytes } from "../cluster/tar.ts";
+import type { SourceNames } from "../objects/names.ts";
+import { mountedFolders, runScript, type Shell, shellInPod } from "./podShell.ts";
 
 const LOGS = "old-logs";
 const ARCHIVE = "logs-2023.tar.gz";

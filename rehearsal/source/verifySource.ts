@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { baoSession, type BaoSession, urlPath } from "./baoSession";
-import { type SourceContent, KV1_MOUNT, KV2_MOUNT, kvEntry, type KvEntry } from "./content";
-import { inParallel } from "./inParallel";
-import { WITNESS_PATH, type Witness } from "./loadEngines";
-import { canRead, withLogin } from "./reader";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { baoSession, type BaoSession, urlPath } from "./baoSession.ts";
+import { type SourceContent, KV1_MOUNT, KV2_MOUNT, kvEntry, type KvEntry } from "./content.ts";
+import { inParallel } from "./inParallel.ts";
+import { WITNESS_PATH, type Witness } from "./loadEngines.ts";
+import { canRead, withLogin } from "./reader.ts";
 
 const LANES = 8;
 const SHOWN = 20;

@@ -1,4 +1,4 @@
-import type { ToolPart } from "./toolList";
+import type { ToolPart } from "./toolList.ts";
 
 /**
  * Estimates the remaining build time from each tool's known build time on two cores and from this machine's

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { noteBuild } from "./leftBuild";
+import { noteBuild } from "./leftBuild.ts";
 
 /** Describes a command whose output is written to a log file. */
 export interface LoggedCommand {

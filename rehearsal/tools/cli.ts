@@ -1,6 +1,6 @@
-import { formatRows, toolRows } from "./table";
-import { ensureTools } from "./tools";
-import { runCommand } from "./runCommand";
+import { formatRows, toolRows } from "./table.ts";
+import { ensureTools } from "./tools.ts";
+import { runCommand } from "./runCommand.ts";
 
 const USAGE = `npm run tools             install or build every missing tool, then list all tools
 npm run tools -- --check  only list the tools; exit code 1 if a tool is missing`;

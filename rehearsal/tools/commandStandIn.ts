@@ -10,10 +10,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { scriptText } from "./ownPrograms";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { scriptText } from "./ownPrograms.ts";
 
-const SOURCES = resolve(__dirname, "..", "standins", "commandPlugin");
+const SOURCES = resolve(import.meta.dirname, "..", "standins", "commandPlugin");
 const BUNDLE = /^stand-in-[0-9a-f]{16}\.cjs$/;
 
 /** A line in the stand-in's launcher script that distinguishes it from the real plugin. */
@@ -31,7 +31,7 @@ export function isStandInInstalled(launcherPath: string): boolean {
 
 /**
  * Installs the stand-in plugin as one bundled file and a launcher script. Pulumi starts the plugin for every
- * preview and update, and a bundle starts four times faster than running the sources through tsx.
+ * preview and update, and a bundle starts much faster than its sources.
  */
 export function installStandIn(launcherPath: string): void {
   const folder = dirname(launcherPath);

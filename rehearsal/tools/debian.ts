@@ -1,8 +1,8 @@
 import { existsSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { cacheDir } from "./cache";
-import { runLogged } from "./childProcess";
-import { allowDaemons, forbidDaemons } from "./daemonPolicy";
+import { cacheDir } from "./cache.ts";
+import { runLogged } from "./childProcess.ts";
+import { allowDaemons, forbidDaemons } from "./daemonPolicy.ts";
 
 /** Returns the reason why Debian packages cannot be installed on this machine, or undefined if they can. */
 export function debianProblem(): string | undefined {

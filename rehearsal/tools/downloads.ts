@@ -2,11 +2,11 @@
 // from conda-forge, and Pulumi downloads its own plugins.
 import { rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { noSignUpEnv } from "../../components/config/pulumiSignUp";
-import { cacheDir } from "./cache";
-import { runLogged } from "./childProcess";
-import { condaDir, executablesOnPath, locate } from "./locate";
-import { partOf, type PulumiPlugin, type ToolPart } from "./toolList";
+import { noSignUpEnv } from "../../components/config/pulumiSignUp.ts";
+import { cacheDir } from "./cache.ts";
+import { runLogged } from "./childProcess.ts";
+import { condaDir, executablesOnPath, locate } from "./locate.ts";
+import { partOf, type PulumiPlugin, type ToolPart } from "./toolList.ts";
 
 /** A method of downloading a tool on this machine. */
 export interface Download {

@@ -12,11 +12,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import { cacheDir } from "./cache";
-import { runLogged } from "./childProcess";
-import { partDir } from "./locate";
-import type { GoSource, Insertion, ToolPart } from "./toolList";
-import { isAtLeast } from "../../components/text/version";
+import { cacheDir } from "./cache.ts";
+import { runLogged } from "./childProcess.ts";
+import { partDir } from "./locate.ts";
+import type { GoSource, Insertion, ToolPart } from "./toolList.ts";
+import { isAtLeast } from "../../components/text/version.ts";
 
 const PARTIAL = ".partial-";
 
@@ -85,7 +85,7 @@ export async function buildGoPart(part: ToolPart, source: GoSource, onHeartbeat:
 function copyModule(part: ToolPart, source: GoSource): string {
   const workDir = cacheDir("work", part.name);
   rmSync(workDir, { recursive: true, force: true });
-  cpSync(join(__dirname, "go", source.module), workDir, { recursive: true });
+  cpSync(join(import.meta.dirname, "go", source.module), workDir, { recursive: true });
   return workDir;
 }
 

@@ -3,9 +3,9 @@
 // host does not. A launcher script passes the option `typescript: false` on, as the CLI of its time did.
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { quoted } from "./commandStandIn";
-import { locate, partDir, toolPath } from "./locate";
-import { partOf } from "./toolList";
+import { quoted } from "./commandStandIn.ts";
+import { locate, partDir, toolPath } from "./locate.ts";
+import { partOf } from "./toolList.ts";
 
 const HOST = "pulumi-language-nodejs";
 

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { holderOf, isAlive, parseHolder } from "./lock";
+import { holderOf, isAlive, parseHolder } from "./lock.ts";
 
 const POLL_MS = 50;
 

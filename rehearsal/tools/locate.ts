@@ -2,10 +2,10 @@ import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync, realpathSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { cacheDir } from "./cache";
-import { isStaticBinary } from "./staticBinary";
-import { partOf, pluginFolder, type PulumiPlugin, type ToolPart } from "./toolList";
-import { versionIn } from "./versionFit";
+import { cacheDir } from "./cache.ts";
+import { isStaticBinary } from "./staticBinary.ts";
+import { partOf, pluginFolder, type PulumiPlugin, type ToolPart } from "./toolList.ts";
+import { versionIn } from "./versionFit.ts";
 
 /** Describes where a tool was found. */
 export interface Found {

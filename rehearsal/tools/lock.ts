@@ -1,7 +1,7 @@
 import { linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { hasProc } from "./processTable";
+import { hasProc } from "./processTable.ts";
 
 /**
  * Identifies the process that owns a lock. The start time distinguishes it from a later process that reuses

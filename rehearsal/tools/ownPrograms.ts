@@ -1,11 +1,11 @@
 // The programs that a rehearsal starts beside itself. An installed package has each of them as a built file in
-// dist/, and a checkout compiles them from their sources.
+// dist/, and a checkout runs them from their sources.
 import type * as esbuild from "esbuild";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { IS_INSTALLED } from "../../components/config/commands";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { IS_INSTALLED } from "../../components/config/commands.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 /** The programs that run as processes on this machine. Each path is below rehearsal/, and has no extension. */
 export const PROCESSES = [
@@ -29,9 +29,9 @@ export function builtFileOf(program: OwnProcess | OwnScript): string {
   return join(PROJECT_ROOT, "dist/rehearsal", `${program}.cjs`);
 }
 
-/** Returns the arguments with which Node.js runs a program. The working directory must be in this project. */
+/** Returns the arguments with which Node.js runs a program. */
 export function nodeArguments(program: OwnProcess): string[] {
-  return IS_INSTALLED ? [builtFileOf(program)] : ["--import", "tsx", sourceOf(program)];
+  return IS_INSTALLED ? [builtFileOf(program)] : [sourceOf(program)];
 }
 
 /** Returns a program and all that it imports as a single JavaScript text. */

@@ -10,11 +10,11 @@ import {
   symlinkSync,
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { noSignUpEnv } from "../../components/config/pulumiSignUp";
-import { installStandIn, STAND_IN_MARK, isStandInInstalled } from "./commandStandIn";
-import { installHostLauncher, isHostLauncherCurrent, languageHost } from "./hostLauncher";
-import { locate, pulumiHome, toolPath } from "./locate";
-import { partOf, pluginFolder, type ToolPart } from "./toolList";
+import { noSignUpEnv } from "../../components/config/pulumiSignUp.ts";
+import { installStandIn, STAND_IN_MARK, isStandInInstalled } from "./commandStandIn.ts";
+import { installHostLauncher, isHostLauncherCurrent, languageHost } from "./hostLauncher.ts";
+import { locate, pulumiHome, toolPath } from "./locate.ts";
+import { partOf, pluginFolder, type ToolPart } from "./toolList.ts";
 
 /** Which implementation of the command plugin is installed in the project's Pulumi home. */
 export type CommandPlugin = "real" | "stand-in" | "missing";

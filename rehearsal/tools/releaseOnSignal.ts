@@ -1,6 +1,6 @@
-import { onFirstSignal } from "./signals";
-import { runsGently, stopRunning } from "./childProcess";
-import { allowDaemons } from "./daemonPolicy";
+import { onFirstSignal } from "./signals.ts";
+import { runsGently, stopRunning } from "./childProcess.ts";
+import { allowDaemons } from "./daemonPolicy.ts";
 
 /** How long to wait for apt to exit. Configuring one package may take a minute on a busy machine. */
 const GRACE_MS = 180_000;

@@ -1,5 +1,5 @@
 /**
- * One Ctrl-C can deliver two signals, one through the process group and one forwarded by npm or tsx. A signal
+ * One Ctrl-C can deliver two signals, one through the process group and one forwarded by npm. A signal
  * counts as a deliberate second signal only if it arrives at least this long after the first.
  */
 const SECOND_SIGNAL_MS = 1000;

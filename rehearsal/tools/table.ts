@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
-import { locate } from "./locate";
-import { commandPlugin } from "./pluginHome";
-import { toolList, type ToolPart } from "./toolList";
+import { locate } from "./locate.ts";
+import { commandPlugin } from "./pluginHome.ts";
+import { toolList, type ToolPart } from "./toolList.ts";
 
 /** One row of the table that `npm run tools` prints. */
 export interface ToolRow {

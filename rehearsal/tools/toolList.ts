@@ -1,5 +1,5 @@
-import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild";
-import { anyVersion, between, exactly, sameMinor, type VersionFit } from "./versionFit";
+import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild.ts";
+import { anyVersion, between, exactly, sameMinor, type VersionFit } from "./versionFit.ts";
 
 /**
  * Describes a tool that is built from the Go module in rehearsal/tools/go/<module>, which pins the version of

@@ -1,21 +1,21 @@
-import { cacheDir } from "./cache";
-import { BuildClock } from "./buildClock";
-import { allowDaemons, hasLeftoverPolicy } from "./daemonPolicy";
-import { debianProblem, installPackages } from "./debian";
-import { downloadOf, pluginArgs } from "./downloads";
-import { buildGoPart, buildNote, goProblem } from "./goBuild";
-import { installCommand } from "./installCommands";
-import { endLeftBuild } from "./leftBuild";
-import { locate } from "./locate";
-import { takeLock } from "./lock";
-import { linkPlugins, arePluginsLinked } from "./pluginHome";
-import { releaseOnSignal } from "./releaseOnSignal";
-import { partOf, toolList, type DebianSource, type GoSource, type ToolPart } from "./toolList";
-import { amount } from "../../components/text/text";
+import { cacheDir } from "./cache.ts";
+import { BuildClock } from "./buildClock.ts";
+import { allowDaemons, hasLeftoverPolicy } from "./daemonPolicy.ts";
+import { debianProblem, installPackages } from "./debian.ts";
+import { downloadOf, pluginArgs } from "./downloads.ts";
+import { buildGoPart, buildNote, goProblem } from "./goBuild.ts";
+import { installCommand } from "./installCommands.ts";
+import { endLeftBuild } from "./leftBuild.ts";
+import { locate } from "./locate.ts";
+import { takeLock } from "./lock.ts";
+import { linkPlugins, arePluginsLinked } from "./pluginHome.ts";
+import { releaseOnSignal } from "./releaseOnSignal.ts";
+import { partOf, toolList, type DebianSource, type GoSource, type ToolPart } from "./toolList.ts";
+import { amount } from "../../components/text/text.ts";
 
-export { pulumiHome, toolPath } from "./locate";
-export { commandPlugin, kubernetesPlugin, pulumiEnv } from "./pluginHome";
-export { clientBinaries, fluxBinaries } from "./toolList";
+export { pulumiHome, toolPath } from "./locate.ts";
+export { commandPlugin, kubernetesPlugin, pulumiEnv } from "./pluginHome.ts";
+export { clientBinaries, fluxBinaries } from "./toolList.ts";
 
 /** Reports tools that are missing and cannot be installed or built on this machine. */
 class MissingToolsError extends Error {

@@ -1,4 +1,4 @@
-import { compareVersions, versionNumbers } from "../../components/text/version";
+import { compareVersions, versionNumbers } from "../../components/text/version.ts";
 
 /** Which versions of a tool the rehearsal accepts. */
 export interface VersionFit {

@@ -1,6 +1,6 @@
 // By default, autopilot gives a new member its vote after 10 to 20 s. These settings shorten that wait.
 import assert from "node:assert/strict";
-import type { RealBao } from "../support/realServer/realBao";
+import type { RealBao } from "../support/realServer/realBao.ts";
 
 /** Lines for the storage stanza, with which autopilot checks the members five times a second. */
 export const QUICK_AUTOPILOT = 'autopilot_reconcile_interval = "400ms"\n autopilot_update_interval = "200ms"';

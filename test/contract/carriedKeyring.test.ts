@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { unseal } from "../../components/openbao/openBaoStatus";
-import { JobScript } from "../support/jobScripts/jobScript";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
-import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
-import { tempFolder } from "../support/tempFolder";
-import { runTrial } from "../support/jobScripts/trialScript";
+import { unseal } from "../../components/openbao/openBaoStatus.ts";
+import { JobScript } from "../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { runTrial } from "../support/jobScripts/trialScript.ts";
 
 const { describe } = needsFileStorage();
 

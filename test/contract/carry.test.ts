@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { DEFAULT_MAX_ENTRY_BYTES, maxEntryBytes } from "../../components/run/entrySize";
-import { migrateConfigs } from "../../components/jobs/migrateConfigs";
-import { JobScript } from "../support/jobScripts/jobScript";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { DEFAULT_MAX_ENTRY_BYTES, maxEntryBytes } from "../../components/run/entrySize.ts";
+import { migrateConfigs } from "../../components/jobs/migrateConfigs.ts";
+import { JobScript } from "../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
 
 const { describe } = needsFileStorage();
 

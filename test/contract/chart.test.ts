@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parse, parseAllDocuments } from "yaml";
-import { chartConfig } from "../../components/openbao/config/chartConfig";
-import { sourceStorage } from "../../components/openbao/config/serverConfig";
-import { raftLayer } from "../../components/release/values/raftLayer";
-import { isAtLeast } from "../../components/text/version";
-import { toolPath } from "../../rehearsal/tools/tools";
+import { chartConfig } from "../../components/openbao/config/chartConfig.ts";
+import { sourceStorage } from "../../components/openbao/config/serverConfig.ts";
+import { raftLayer } from "../../components/release/values/raftLayer.ts";
+import { isAtLeast } from "../../components/text/version.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
 
 /**
  * Checks the stand-in chart against what we know about the official chart. OPENBAO_CHART runs the same tests
@@ -21,7 +21,7 @@ interface Rendered {
   rules?: unknown;
 }
 
-const fixture = join(__dirname, "..", "..", "rehearsal", "standins", "chart", "openbao");
+const fixture = join(import.meta.dirname, "..", "..", "rehearsal", "standins", "chart", "openbao");
 const charts = [
   ["the stand-in chart", fixture],
   ...(process.env["OPENBAO_CHART"] ? [["the official chart", process.env["OPENBAO_CHART"]]] : []),

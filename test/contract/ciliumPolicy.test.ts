@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import Ajv, { type ValidateFunction } from "ajv";
+import { Ajv, type ValidateFunction } from "ajv";
 import { parse } from "yaml";
-import { ciliumPolicyObject } from "../../components/cluster/raftPolicyObjects";
-import { pinnedModule } from "../support/checkout/pinnedModule";
+import { ciliumPolicyObject } from "../../components/cluster/raftPolicyObjects.ts";
+import { pinnedModule } from "../support/checkout/pinnedModule.ts";
 
 /**
  * Validates the policy of stage network against the schema in Cilium's own CRD, which comes from Cilium's Go

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { clientBinaries, commandPlugin, ensureTools } from "../../rehearsal/tools/tools";
-import { PulumiProject, type PulumiRun } from "./pulumiProject";
+import { clientBinaries, commandPlugin, ensureTools } from "../../rehearsal/tools/tools.ts";
+import { PulumiProject, type PulumiRun } from "./pulumiProject.ts";
 
 /**
  * An interpreter that appends the command to a file in the project, so that a test can count the command's

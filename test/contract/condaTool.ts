@@ -1,7 +1,7 @@
 // Declares the contract tests of a program that comes only from conda-forge.
-import { executablesOnPath, locate } from "../../rehearsal/tools/locate";
-import { partOf } from "../../rehearsal/tools/toolList";
-import { ensureTools } from "../../rehearsal/tools/tools";
+import { executablesOnPath, locate } from "../../rehearsal/tools/locate.ts";
+import { partOf } from "../../rehearsal/tools/toolList.ts";
+import { ensureTools } from "../../rehearsal/tools/tools.ts";
 
 /** Like `describe`, but installs the program first. The suite is skipped without micromamba, and fails if the download does. */
 export function describeWith(binary: string, title: string, suite: () => void): void {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
-import { createStack, takenStacks } from "../../components/cli/init/createStack";
-import type { InitTerminal } from "../../components/cli/init/newPassphrase";
-import { passphraseFor } from "../../components/cli/passphrase";
-import { pulumi, setConfig, stackCommandLine, type Command } from "../../components/config/commands";
-import { passphrasePath } from "../../components/config/savedPassphrase";
-import { pulumiEnv } from "../../rehearsal/tools/tools";
-import { tempFolder } from "../support/tempFolder";
+import { createStack, takenStacks } from "../../components/cli/init/createStack.ts";
+import type { InitTerminal } from "../../components/cli/init/newPassphrase.ts";
+import { passphraseFor } from "../../components/cli/passphrase.ts";
+import { pulumi, setConfig, stackCommandLine, type Command } from "../../components/config/commands.ts";
+import { passphrasePath } from "../../components/config/savedPassphrase.ts";
+import { pulumiEnv } from "../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 describe("the stack that init creates with the real Pulumi", () => {
   const [folderBefore, envBefore] = [process.cwd(), process.env];

@@ -3,14 +3,14 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { at } from "../../components/cluster/fields";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { TOKEN_PATHS, tokenView } from "../../components/gate/read/server/readOpenBao";
-import type { Inventory } from "../../components/openbao/inventory/entries";
-import { takeInventory } from "../../components/openbao/inventory/inventory";
-import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary";
-import { SOURCE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
-import { unseal } from "../../components/openbao/openBaoStatus";
+import { at } from "../../components/cluster/fields.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { TOKEN_PATHS, tokenView } from "../../components/gate/read/server/readOpenBao.ts";
+import type { Inventory } from "../../components/openbao/inventory/entries.ts";
+import { takeInventory } from "../../components/openbao/inventory/inventory.ts";
+import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary.ts";
+import { SOURCE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao.ts";
+import { unseal } from "../../components/openbao/openBaoStatus.ts";
 
 const OLDER_COMMAND = "token create -orphan -policy=raft-migration -period=72h -field=token";
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { textAt } from "../../components/cluster/fields";
-import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
-import { mountsOfCopy } from "../../components/openbao/passiveEngines";
-import { isolatedSnapshot } from "../../components/openbao/snapshot/isolatedSnapshot";
-import { forceSnapshot, saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
-import { until } from "../../components/run/until";
-import { ensureBao } from "../support/realServer/baoBinary";
-import { initialised, RealBao, type Keys } from "../support/realServer/realBao";
-import { tempFolder } from "../support/tempFolder";
-import { FakePostgres } from "./fakePostgres";
+import { textAt } from "../../components/cluster/fields.ts";
+import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { mountsOfCopy } from "../../components/openbao/passiveEngines.ts";
+import { isolatedSnapshot } from "../../components/openbao/snapshot/isolatedSnapshot.ts";
+import { forceSnapshot, saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer.ts";
+import { until } from "../../components/run/until.ts";
+import { ensureBao } from "../support/realServer/baoBinary.ts";
+import { initialised, RealBao, type Keys } from "../support/realServer/realBao.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { FakePostgres } from "./fakePostgres.ts";
 
 const comes = (what: string, look: () => boolean | Promise<boolean>) =>
   until(what, 120, async () => ((await look()) ? { value: true } : { seen: "not yet" }));

@@ -3,11 +3,11 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FENCE_TEXT, guardJob, type Guard } from "../../components/jobs/stepJobs";
-import { health, unseal } from "../../components/openbao/openBaoStatus";
-import { JobScript } from "../support/jobScripts/jobScript";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
-import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { FENCE_TEXT, guardJob, type Guard } from "../../components/jobs/stepJobs.ts";
+import { health, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { JobScript } from "../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao.ts";
 
 const { describe } = needsFileStorage();
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { withChart } from "../../components/release/helm/helmChart";
-import { runHelm } from "../../components/release/helm/runHelm";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { tempFolder } from "../support/tempFolder";
-import { describeWith } from "./condaTool";
+import { withChart } from "../../components/release/helm/helmChart.ts";
+import { runHelm } from "../../components/release/helm/runHelm.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { describeWith } from "./condaTool.ts";
 
 /* Helm 4.0 to 4.2 drop a last line that has no line break and exactly fills their buffer. No cluster is contacted. */
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { compareInventory } from "../../components/openbao/inventory/compareInventory";
-import { takeInventory } from "../../components/openbao/inventory/inventory";
-import { ensureBao } from "../support/realServer/baoBinary";
-import { SOURCE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
-import { tempFolder } from "../support/tempFolder";
+import { compareInventory } from "../../components/openbao/inventory/compareInventory.ts";
+import { takeInventory } from "../../components/openbao/inventory/inventory.ts";
+import { ensureBao } from "../support/realServer/baoBinary.ts";
+import { SOURCE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 const hmacKey = Buffer.alloc(32, 1);
 const SSH_CA = { generate_signing_key: true, key_type: "ed25519" };

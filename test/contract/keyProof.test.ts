@@ -5,11 +5,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient";
-import { record, sealStatusIfUp, unexpected } from "../../components/openbao/openBaoStatus";
-import { proveKey, type SealedEntries } from "../../components/openbao/keys/proveKey";
-import { freePort } from "../../rehearsal/tools/freePort";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { record, sealStatusIfUp, unexpected } from "../../components/openbao/openBaoStatus.ts";
+import { proveKey, type SealedEntries } from "../../components/openbao/keys/proveKey.ts";
+import { freePort } from "../../rehearsal/tools/freePort.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
 
 const { describe } = needsFileStorage();
 

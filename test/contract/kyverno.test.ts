@@ -2,22 +2,22 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { replicaFloorEdit } from "../../components/checkout/replicaFloorEdit";
-import { at, listAt, nameOf } from "../../components/cluster/fields";
-import { KubeError } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { resourceOf } from "../../components/cluster/paths";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { partsOf, type Remedy } from "../../components/config/remedy";
-import { resolveRemedy } from "../../components/gate/checks/check";
-import { fieldChecks } from "../../components/gate/deliveries/flux/fieldChecks";
-import { readClusterState } from "../../components/gate/read/clusterState";
-import { PAUSED_SPEC } from "../../components/release/flux/fluxPause";
-import { platformObjects, PLATFORM_TREE, REPLICA_FLOOR_FILE } from "../../rehearsal/source/platformFiles";
-import { configOf, RELEASE, standaloneFixture } from "../support/fixtures/gateFixture";
-import { describeWith } from "./condaTool";
-import { applyPolicies, objectsIn, policiesOf } from "./kyverno/kyvernoCli";
-import { ownWorkloads, serverPods, serverSet } from "./kyverno/ourPods";
+import { replicaFloorEdit } from "../../components/checkout/replicaFloorEdit.ts";
+import { at, listAt, nameOf } from "../../components/cluster/fields.ts";
+import { KubeError } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { resourceOf } from "../../components/cluster/paths.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { partsOf, type Remedy } from "../../components/config/remedy.ts";
+import { resolveRemedy } from "../../components/gate/checks/check.ts";
+import { fieldChecks } from "../../components/gate/deliveries/flux/fieldChecks.ts";
+import { readClusterState } from "../../components/gate/read/clusterState.ts";
+import { PAUSED_SPEC } from "../../components/release/flux/fluxPause.ts";
+import { platformObjects, PLATFORM_TREE, REPLICA_FLOOR_FILE } from "../../rehearsal/source/platformFiles.ts";
+import { configOf, RELEASE, standaloneFixture } from "../support/fixtures/gateFixture.ts";
+import { describeWith } from "./condaTool.ts";
+import { applyPolicies, objectsIn, policiesOf } from "./kyverno/kyvernoCli.ts";
+import { ownWorkloads, serverPods, serverSet } from "./kyverno/ourPods.ts";
 
 /**
  * Runs the real Kyverno CLI on files, to test our pods, our edit of the minimum-replicas policy, and our

@@ -3,11 +3,11 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { STOPPED } from "../../components/gate/report";
-import { pulumiEnv } from "../../rehearsal/tools/tools";
-import { downloadEnv } from "../quickStart";
+import { STOPPED } from "../../components/gate/report.ts";
+import { pulumiEnv } from "../../rehearsal/tools/tools.ts";
+import { downloadEnv } from "../quickStart.ts";
 
-const CHECKOUT = resolve(__dirname, "../..");
+const CHECKOUT = resolve(import.meta.dirname, "../..");
 
 /**
  * Nothing listens at this address. The token is needed, because the Kubernetes provider would otherwise

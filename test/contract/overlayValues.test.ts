@@ -3,18 +3,18 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { filesToChange } from "../../components/checkout/changeSet";
-import { land, type LandPlan } from "../../components/checkout/landing";
-import { landPlan } from "../../components/checkout/landPlan";
-import { raftValues } from "../../components/chart/modes";
-import { configSchema } from "../../components/config/configSchema";
-import { chartConfig } from "../../components/openbao/config/chartConfig";
-import { editedValues, hardenedValues } from "../../components/openbao/config/hardenedValues";
-import { sealStanza } from "../../components/openbao/config/sealStanza";
-import { hardenedRelease } from "../../components/release/values/hardenedRelease";
-import { merged } from "../../components/release/values/mergeValues";
-import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { BASE, overlayRepository, SERVER } from "../support/fixtures/overlayRepository";
+import { filesToChange } from "../../components/checkout/changeSet.ts";
+import { land, type LandPlan } from "../../components/checkout/landing.ts";
+import { landPlan } from "../../components/checkout/landPlan.ts";
+import { raftValues } from "../../components/chart/modes.ts";
+import { configSchema } from "../../components/config/configSchema.ts";
+import { chartConfig } from "../../components/openbao/config/chartConfig.ts";
+import { editedValues, hardenedValues } from "../../components/openbao/config/hardenedValues.ts";
+import { sealStanza } from "../../components/openbao/config/sealStanza.ts";
+import { hardenedRelease } from "../../components/release/values/hardenedRelease.ts";
+import { merged } from "../../components/release/values/mergeValues.ts";
+import { ensureTools, toolPath } from "../../rehearsal/tools/tools.ts";
+import { BASE, overlayRepository, SERVER } from "../support/fixtures/overlayRepository.ts";
 
 /* The real Kustomize renders an overlay whose earlier patch changes the values, before and after the commits. */
 

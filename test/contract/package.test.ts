@@ -1,3 +1,4 @@
+import { buildSync } from "esbuild";
 import assert from "node:assert/strict";
 import {
   cpSync,
@@ -11,21 +12,21 @@ import {
 } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { programDigest, digestOfProgram } from "../../components/run/evidence/programDigest";
-import { EXIT } from "../../components/steps/runStep";
-import { installedVersions, type LockedPackages } from "../../package/build/pins";
-import type * as described from "../../package/index";
-import type * as library from "../../package/library";
-import { PROCESSES, SCRIPTS } from "../../rehearsal/tools/ownPrograms";
-import { deadLinks } from "../support/checkout/deadLinks";
-import { NOT_REACHED, Outside } from "./outside";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { programDigest, digestOfProgram } from "../../components/run/evidence/programDigest.ts";
+import { EXIT } from "../../components/steps/runStep.ts";
+import { installedVersions, type LockedPackages } from "../../package/build/pins.ts";
+import type * as described from "../../package/index.cjs";
+import type * as library from "../../package/library.ts";
+import { PROCESSES, SCRIPTS } from "../../rehearsal/tools/ownPrograms.ts";
+import { deadLinks } from "../support/checkout/deadLinks.ts";
+import { NOT_REACHED, Outside } from "./outside.ts";
 
 const NAME = "openbao-raft-migration";
-const TYPESCRIPT = resolve(__dirname, "../../node_modules/typescript");
+const TYPESCRIPT = resolve(import.meta.dirname, "../../node_modules/typescript");
 
-/** The type check fails here if index.d.ts declares something that the package does not export. */
-const OWN_PROGRAM: typeof library extends typeof described ? string : never = `
+/** The type check fails here if index.d.cts declares something that the package does not export. */
+const OWN_PROGRAM: typeof library extends Omit<typeof described, "default"> ? string : never = `
 import * as pulumi from "@pulumi/pulumi";
 import { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy } from "${NAME}";
 
@@ -83,7 +84,7 @@ describe("the npm package, installed outside its checkout,", () => {
   it("installs the locked version of every package, and no compiler", () => {
     assert.deepEqual(versionsInstalledIn(user), LOCKED);
     assert.deepEqual(
-      ["esbuild", "tsx", "typescript"].filter((name) => existsSync(join(user, "node_modules", name))),
+      ["esbuild", "typescript"].filter((name) => existsSync(join(user, "node_modules", name))),
       [],
     );
   });
@@ -160,11 +161,18 @@ describe("the npm package, installed outside its checkout,", () => {
     const [runDir, kubeconfig] = [outside.at("run"), outside.at("kubeconfig")].map((path) =>
       JSON.stringify(path),
     );
-    // dist/rehearse.cjs exports nothing, so the test compiles the class from the installed sources. It needs yaml and zod.
-    const program = `require("node:module").Module._initPaths((process.env.NODE_PATH = ${JSON.stringify(join(PROJECT_ROOT, "node_modules"))}));
-      delete process.env.NODE_PATH;
-      require("tsx/cjs");
-      const { PulumiStack } = require("./node_modules/${NAME}/rehearsal/pulumi/pulumiStack");
+    // dist/rehearse.cjs exports nothing, and Node runs no TypeScript below node_modules. So the test bundles the class.
+    buildSync({
+      entryPoints: [join(installed, "rehearsal/pulumi/pulumiStack.ts")],
+      outfile: join(user, "pulumiStack.cjs"),
+      bundle: true,
+      platform: "node",
+      external: ["@pulumi/*"],
+      nodePaths: [join(PROJECT_ROOT, "node_modules")],
+      define: { "import.meta.dirname": JSON.stringify(join(installed, "rehearsal/pulumi")) },
+      logLevel: "error",
+    });
+    const program = `const { PulumiStack } = require("./pulumiStack.cjs");
       const stack = new PulumiStack({ runDir: ${runDir}, kubeconfig: ${kubeconfig}, config: {}, log() {} });
       stack.select("network").then(() => stack.preview()).then(({ output }) => console.log(output));`;
     writeFileSync(join(user, "rehearsed.cjs"), program);

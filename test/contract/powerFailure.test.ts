@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 import {
   ASIDE,
   BACKUP,
@@ -23,10 +23,10 @@ import {
   STORING_BAO,
   type Entries,
   type Job,
-} from "../support/jobScripts/fakeVolume";
-import { distinct, putState } from "../support/jobScripts/killedJob";
-import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk";
-import { tempFolder } from "../support/tempFolder";
+} from "../support/jobScripts/fakeVolume.ts";
+import { distinct, putState } from "../support/jobScripts/killedJob.ts";
+import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 /** What the old server acknowledged just before its stop: a new entry in a new folder, and an overwritten one. */
 const LAST_WRITES: Entries = { "logical/m1/new/_last": entry("last"), "logical/m1/_one": entry("changed") };

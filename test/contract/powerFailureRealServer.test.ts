@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { migrateConfigs } from "../../components/jobs/migrateConfigs";
-import { unseal } from "../../components/openbao/openBaoStatus";
-import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
-import { baoSession } from "../../rehearsal/source/baoSession";
-import { BACKUP, CARRY, FakeVolume, GUARD, KEEP_WRITES, type Job } from "../support/jobScripts/fakeVolume";
-import { putState } from "../support/jobScripts/killedJob";
-import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk";
-import { baoBinary, ensureBao, HAS_FILE_STORAGE, needsFileStorage } from "../support/realServer/baoBinary";
-import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
+import { migrateConfigs } from "../../components/jobs/migrateConfigs.ts";
+import { unseal } from "../../components/openbao/openBaoStatus.ts";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize.ts";
+import { baoSession } from "../../rehearsal/source/baoSession.ts";
+import { BACKUP, CARRY, FakeVolume, GUARD, KEEP_WRITES, type Job } from "../support/jobScripts/fakeVolume.ts";
+import { putState } from "../support/jobScripts/killedJob.ts";
+import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk.ts";
+import { baoBinary, ensureBao, HAS_FILE_STORAGE, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao.ts";
 
 const SECRETS = ["last1", "last2", "last3"];
 

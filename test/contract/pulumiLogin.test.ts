@@ -5,15 +5,15 @@ import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { promisify } from "node:util";
-import { askPulumi, lastNamespaceUid } from "../../components/cli/askPulumi";
-import { logIn } from "../../components/cli/init/createStack";
-import type { InitTerminal } from "../../components/cli/init/newPassphrase";
-import { runPulumi } from "../../components/cli/stage/loggedPulumi";
-import { textAt } from "../../components/cluster/fields";
-import { SIGN_UP_VARIABLES } from "../../components/config/pulumiSignUp";
-import { pulumiEnv } from "../../rehearsal/tools/tools";
-import { listen } from "../support/cleanUp";
-import { tempFolder } from "../support/tempFolder";
+import { askPulumi, lastNamespaceUid } from "../../components/cli/askPulumi.ts";
+import { logIn } from "../../components/cli/init/createStack.ts";
+import type { InitTerminal } from "../../components/cli/init/newPassphrase.ts";
+import { runPulumi } from "../../components/cli/stage/loggedPulumi.ts";
+import { textAt } from "../../components/cluster/fields.ts";
+import { SIGN_UP_VARIABLES } from "../../components/config/pulumiSignUp.ts";
+import { pulumiEnv } from "../../rehearsal/tools/tools.ts";
+import { listen } from "../support/cleanUp.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 describe("the real Pulumi without a login, in an editor's terminal", () => {
   const [folderBefore, envBefore] = [process.cwd(), process.env];

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
+import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools.ts";
 
 export interface PulumiRun {
   readonly code: number | null;
@@ -42,7 +42,7 @@ export class PulumiProject {
     writeFileSync(join(this.dir, "Pulumi.yaml"), settings);
     writeFileSync(join(this.dir, "package.json"), JSON.stringify({ name: "contract", main: "index.js" }));
     writeFileSync(join(this.dir, "index.js"), PROGRAM);
-    symlinkSync(resolve(__dirname, "..", "..", "node_modules"), join(this.dir, "node_modules"));
+    symlinkSync(resolve(import.meta.dirname, "..", "..", "node_modules"), join(this.dir, "node_modules"));
     mkdirSync(join(this.dir, "state"));
     this.env = {
       ...process.env,

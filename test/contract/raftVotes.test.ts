@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { peerOf, raftPeers, sealStatus, unseal } from "../../components/openbao/openBaoStatus";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { peerOf, raftPeers, sealStatus, unseal } from "../../components/openbao/openBaoStatus.ts";
 import {
   markNonVoter,
   marksOnlyMembers,
@@ -11,11 +11,11 @@ import {
   memberHealth,
   unmarkNonVoter,
   removePeer,
-} from "../../components/openbao/raftVotes";
-import { until } from "../../components/run/until";
-import { ensureBao } from "../support/realServer/baoBinary";
-import { initialised, PLAIN, RealBao } from "../support/realServer/realBao";
-import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
+} from "../../components/openbao/raftVotes.ts";
+import { until } from "../../components/run/until.ts";
+import { ensureBao } from "../support/realServer/baoBinary.ts";
+import { initialised, PLAIN, RealBao } from "../support/realServer/realBao.ts";
+import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot.ts";
 
 /**
  * The test sends every request to the first server, so that server must stay the leader even if a busy

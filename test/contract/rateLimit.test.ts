@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { commandsOf, remedyOf } from "../../components/config/remedy";
-import type { Inventory } from "../../components/openbao/inventory/entries";
-import { takeInventory, type InventoryOptions } from "../../components/openbao/inventory/inventory";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { health } from "../../components/openbao/openBaoStatus";
-import { RateLimited } from "../../components/openbao/quota/rateLimited";
-import { until } from "../../components/run/until";
-import { baoBinary, ensureBao } from "../support/realServer/baoBinary";
-import { SOURCE_STORAGE, initialised, RealBao } from "../support/realServer/realBao";
-import { tempFolder } from "../support/tempFolder";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { commandsOf, remedyOf } from "../../components/config/remedy.ts";
+import type { Inventory } from "../../components/openbao/inventory/entries.ts";
+import { takeInventory, type InventoryOptions } from "../../components/openbao/inventory/inventory.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { health } from "../../components/openbao/openBaoStatus.ts";
+import { RateLimited } from "../../components/openbao/quota/rateLimited.ts";
+import { until } from "../../components/run/until.ts";
+import { baoBinary, ensureBao } from "../support/realServer/baoBinary.ts";
+import { SOURCE_STORAGE, initialised, RealBao } from "../support/realServer/realBao.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 const QUOTA = "sys/quotas/rate-limit/limit";
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
-import { verifySource } from "../../rehearsal/source/verifySource";
-import { JobScript } from "../support/jobScripts/jobScript";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
-import { RealBao } from "../support/realServer/realBao";
-import { tempFolder } from "../support/tempFolder";
-import { CONTENT, readRecord, recordedCommits } from "../upgrades/record";
-import { keyOf } from "../upgrades/recordedCluster";
-import { writeVolume } from "../upgrades/volumeFiles";
+import { sealStatus, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { verifySource } from "../../rehearsal/source/verifySource.ts";
+import { JobScript } from "../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { RealBao } from "../support/realServer/realBao.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { CONTENT, readRecord, recordedCommits } from "../upgrades/record.ts";
+import { keyOf } from "../upgrades/recordedCluster.ts";
+import { writeVolume } from "../upgrades/volumeFiles.ts";
 
 const { describe } = needsFileStorage();
 

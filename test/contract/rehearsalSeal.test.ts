@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { takeInventory } from "../../components/openbao/inventory/inventory";
-import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
-import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders";
-import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession";
-import { init, type InitReply, unsealAndWait } from "../../rehearsal/source/initialise";
-import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer";
-import { loadEngines } from "../../rehearsal/source/loadEngines";
-import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
-import { KEY_SERVER } from "../../rehearsal/objects/names";
-import { parseSeal } from "../../rehearsal/options/seal";
-import { STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
-import { documentedToken } from "../../rehearsal/source/tokens";
-import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary";
-import { PLAIN, RealBao } from "../support/realServer/realBao";
+import { takeInventory } from "../../components/openbao/inventory/inventory.ts";
+import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus.ts";
+import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders.ts";
+import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession.ts";
+import { init, type InitReply, unsealAndWait } from "../../rehearsal/source/initialise.ts";
+import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer.ts";
+import { loadEngines } from "../../rehearsal/source/loadEngines.ts";
+import { loadKv, mountKv } from "../../rehearsal/source/loadKv.ts";
+import { KEY_SERVER } from "../../rehearsal/objects/names.ts";
+import { parseSeal } from "../../rehearsal/options/seal.ts";
+import { STATIC, TRANSIT } from "../../rehearsal/source/sealValues.ts";
+import { documentedToken } from "../../rehearsal/source/tokens.ts";
+import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary.ts";
+import { PLAIN, RealBao } from "../support/realServer/realBao.ts";
 
 /** Returns a function that creates servers, each in its own folder. They are stopped after the suite. */
 function servers(): (name: string) => RealBao {

@@ -3,18 +3,18 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
-import { loopbackConfig } from "../../components/openbao/config/loopbackConfig";
-import { readSnapshot, SnapshotProblem } from "../../components/openbao/snapshot/readSnapshot";
-import { assertKeyDecryptsSnapshot } from "../../components/openbao/snapshot/snapshotKey";
-import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
-import { runPhases } from "../../components/steps/runStep";
-import type { AnyContext } from "../../components/run/step";
-import { restore } from "../../components/steps/cutover/restore";
-import { base64, EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET } from "../support/fixtures/stepContext";
-import { ensureBao } from "../support/realServer/baoBinary";
-import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
+import { sealStatus, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { loopbackConfig } from "../../components/openbao/config/loopbackConfig.ts";
+import { readSnapshot, SnapshotProblem } from "../../components/openbao/snapshot/readSnapshot.ts";
+import { assertKeyDecryptsSnapshot } from "../../components/openbao/snapshot/snapshotKey.ts";
+import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import type { AnyContext } from "../../components/run/step.ts";
+import { restore } from "../../components/steps/cutover/restore.ts";
+import { base64, EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET } from "../support/fixtures/stepContext.ts";
+import { ensureBao } from "../support/realServer/baoBinary.ts";
+import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao.ts";
 
 const AUDITED = (log: string) => `${PLAIN}
 audit "file" {

@@ -3,21 +3,21 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { sendUnsealKey } from "../../components/server/unseal/giveKey";
+import { sendUnsealKey } from "../../components/server/unseal/giveKey.ts";
 import {
   health,
   isLeader,
   raftPeers,
   sealStatus,
   appliedIndex,
-} from "../../components/openbao/openBaoStatus";
-import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer";
-import { KEY_SERVER } from "../../rehearsal/objects/names";
-import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
-import { ensureBao } from "../support/realServer/baoBinary";
-import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
-import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
-import { conceal } from "../../components/openbao/keys/concealed";
+} from "../../components/openbao/openBaoStatus.ts";
+import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer.ts";
+import { KEY_SERVER } from "../../rehearsal/objects/names.ts";
+import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues.ts";
+import { ensureBao } from "../support/realServer/baoBinary.ts";
+import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao.ts";
+import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot.ts";
+import { conceal } from "../../components/openbao/keys/concealed.ts";
 
 /** Polls until `look` returns true. */
 async function eventually(what: string, look: () => Promise<boolean>, seconds = 30): Promise<void> {

@@ -3,14 +3,14 @@ import { randomBytes } from "node:crypto";
 import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
-import { sealStatus } from "../../components/openbao/openBaoStatus";
-import { unsealKeyOf } from "../../components/openbao/keys/keySecret";
-import { sendUnsealKey } from "../../components/server/unseal/giveKey";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
-import { RealBao, SOURCE_STORAGE } from "../support/realServer/realBao";
-import { runTrial } from "../support/jobScripts/trialScript";
-import { reveal } from "../../components/openbao/keys/concealed";
+import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod.ts";
+import { sealStatus } from "../../components/openbao/openBaoStatus.ts";
+import { unsealKeyOf } from "../../components/openbao/keys/keySecret.ts";
+import { sendUnsealKey } from "../../components/server/unseal/giveKey.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { RealBao, SOURCE_STORAGE } from "../support/realServer/realBao.ts";
+import { runTrial } from "../support/jobScripts/trialScript.ts";
+import { reveal } from "../../components/openbao/keys/concealed.ts";
 
 // These exit codes are defined in jobs/serve.sh.
 const EXIT_SEAL_UNREACHABLE = 27;

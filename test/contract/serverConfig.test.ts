@@ -1,9 +1,9 @@
 // Tests how the real OpenBao judges a server config in jobs/tryConfig.sh.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { dryStartConfig } from "../../components/openbao/config/loopbackConfig";
-import { JobScript, type ScriptRun } from "../support/jobScripts/jobScript";
-import { baoBinary, ensureBao, isBaoSince } from "../support/realServer/baoBinary";
+import { dryStartConfig } from "../../components/openbao/config/loopbackConfig.ts";
+import { JobScript, type ScriptRun } from "../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao, isBaoSince } from "../support/realServer/baoBinary.ts";
 
 const EXIT_CONFIG_REFUSED = 25;
 

@@ -7,16 +7,16 @@ import {
   dryRunSopsKeyFile,
   writeSopsKeyFile,
   type SopsKeyPlace,
-} from "../../components/checkout/sopsKeyFile";
-import { ageIdentity } from "../../rehearsal/source/sopsCheckout";
-import { watchProcesses, type ProcessWatch } from "../support/leaks/processWatch";
-import { locate } from "../../rehearsal/tools/locate";
-import { partOf } from "../../rehearsal/tools/toolList";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { LandingCheckout } from "../support/fixtures/landingCheckout";
-import { filesWith, encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan";
-import { concealedKeys } from "../support/fixtures/concealedKeys";
-import { conceal } from "../../components/openbao/keys/concealed";
+} from "../../components/checkout/sopsKeyFile.ts";
+import { ageIdentity } from "../../rehearsal/source/sopsCheckout.ts";
+import { watchProcesses, type ProcessWatch } from "../support/leaks/processWatch.ts";
+import { locate } from "../../rehearsal/tools/locate.ts";
+import { partOf } from "../../rehearsal/tools/toolList.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
+import { LandingCheckout } from "../support/fixtures/landingCheckout.ts";
+import { filesWith, encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan.ts";
+import { concealedKeys } from "../support/fixtures/concealedKeys.ts";
+import { conceal } from "../../components/openbao/keys/concealed.ts";
 
 /** Tests the behaviour of the real sops and age on which the encrypted copy of the keys in Git relies. */
 

@@ -5,15 +5,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { unseal } from "../../components/openbao/openBaoStatus";
-import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession";
-import { loadIdentityTokens } from "../../rehearsal/source/identityTokens";
-import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer";
-import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines";
-import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
-import { verifySource } from "../../rehearsal/source/verifySource";
-import { ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
-import { initialised, RealBao, SOURCE_STORAGE, type Keys } from "../support/realServer/realBao";
+import { unseal } from "../../components/openbao/openBaoStatus.ts";
+import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession.ts";
+import { loadIdentityTokens } from "../../rehearsal/source/identityTokens.ts";
+import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer.ts";
+import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines.ts";
+import { loadKv, mountKv } from "../../rehearsal/source/loadKv.ts";
+import { verifySource } from "../../rehearsal/source/verifySource.ts";
+import { ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { initialised, RealBao, SOURCE_STORAGE, type Keys } from "../support/realServer/realBao.ts";
 
 describe("the generated content of the rehearsal's source, on a real OpenBao,", () => {
   const content = { seed: "contract", keys: 120, namespaces: 3 };

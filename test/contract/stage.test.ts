@@ -15,21 +15,21 @@ import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { buildSync } from "esbuild";
 import { stringify } from "yaml";
-import { STAGE_EXIT } from "../../components/cli/stage/stageRun";
-import { formatEvents } from "../../components/run/stepEvents";
-import { PROJECT } from "../../components/config/configSchema";
-import type { Evidence } from "../../components/run/evidence/evidence";
-import { BOUND_PLAN } from "../../components/gate/approval/boundPlan";
-import { VERBOSE } from "../../components/gate/report";
-import { planPartsOf } from "../../components/gate/derived/planParts";
-import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
-import { pulumiEnv } from "../../rehearsal/tools/tools";
-import { evidence } from "../support/fixtures/evidenceBuilder";
-import { configOf, standaloneFixture } from "../support/fixtures/gateFixture";
-import { quoteForShell, removeConfig, setConfig, stackCommandLine } from "../../components/config/commands";
-import { QUICK_START } from "./pulumiProject";
+import { STAGE_EXIT } from "../../components/cli/stage/stageRun.ts";
+import { formatEvents } from "../../components/run/stepEvents.ts";
+import { PROJECT } from "../../components/config/configSchema.ts";
+import type { Evidence } from "../../components/run/evidence/evidence.ts";
+import { BOUND_PLAN } from "../../components/gate/approval/boundPlan.ts";
+import { VERBOSE } from "../../components/gate/report.ts";
+import { planPartsOf } from "../../components/gate/derived/planParts.ts";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns.ts";
+import { pulumiEnv } from "../../rehearsal/tools/tools.ts";
+import { evidence } from "../support/fixtures/evidenceBuilder.ts";
+import { configOf, standaloneFixture } from "../support/fixtures/gateFixture.ts";
+import { quoteForShell, removeConfig, setConfig, stackCommandLine } from "../../components/config/commands.ts";
+import { QUICK_START } from "./pulumiProject.ts";
 
-const CHECKOUT = resolve(__dirname, "../..");
+const CHECKOUT = resolve(import.meta.dirname, "../..");
 const LAUNCHER = join(CHECKOUT, "components/cli/launch.cjs");
 const DEV = `organization/${PROJECT}/dev`;
 
@@ -45,16 +45,17 @@ class TwoStacks {
     }
     // Each run of Pulumi starts the program again, and one file loads faster than its hundreds of sources.
     buildSync({
-      entryPoints: [join(__dirname, "stageProgram.ts")],
-      outfile: join(this.dir, "program.cjs"),
+      entryPoints: [join(import.meta.dirname, "stageProgram.ts")],
+      outfile: join(this.dir, "bundle.cjs"),
       bundle: true,
       platform: "node",
       external: ["@pulumi/*"],
-      define: { __dirname: JSON.stringify(join(CHECKOUT, "components")) },
+      define: { "import.meta.dirname": JSON.stringify(join(CHECKOUT, "components")) },
       banner: { js: `"use strict";\n${QUICK_START}` },
       minifyWhitespace: true,
       logLevel: "error",
     });
+    this.write("program.mjs", 'import bundle from "./bundle.cjs";\nexport default bundle.default;\n');
     this.write("act.sh", "echo acted\n");
     mkdirSync(join(this.dir, "state"));
     this.env = {
@@ -93,6 +94,7 @@ class TwoStacks {
 
   /** Starts an update of stack prod, and kills it while its step runs. */
   async killedUpdate(): Promise<void> {
+    this.write("program.mjs", 'import bundle from "./bundle.cjs";\nexport default bundle.default;\n');
     this.write("act.sh", "touch began; sleep 120\n");
     const { child, ended } = this.start("pulumi", [
       "up",
@@ -105,6 +107,7 @@ class TwoStacks {
     while (child.exitCode === null && !existsSync(join(this.dir, "began"))) await delay(50);
     killRun(child);
     await ended;
+    this.write("program.mjs", 'import bundle from "./bundle.cjs";\nexport default bundle.default;\n');
     this.write("act.sh", "echo acted\n");
     await this.pulumi(["cancel", "prod", "--yes"]);
   }

@@ -2,17 +2,17 @@ import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { readConfig } from "../../config";
-import { PROJECT } from "../../components/config/configSchema";
-import { passGate } from "../../components/gate/gate";
-import { readRehearsal } from "../../components/gate/read/backup/readRehearsal";
-import { inProduction, SECRET, standaloneFixture } from "../support/fixtures/gateFixture";
+import { readConfig } from "../../config.ts";
+import { PROJECT } from "../../components/config/configSchema.ts";
+import { passGate } from "../../components/gate/gate.ts";
+import { readRehearsal } from "../../components/gate/read/backup/readRehearsal.ts";
+import { inProduction, SECRET, standaloneFixture } from "../support/fixtures/gateFixture.ts";
 
 /**
  * Runs the program's real gate on a cluster in memory. Stack "dev" exports the evidence from a file, and
  * stack "prod" requires it.
  */
-async function program() {
+export default async function program() {
   const at = (name: string) => join(process.cwd(), name);
   if (pulumi.getStack() === "dev") {
     return { evidence: JSON.parse(readFileSync(at("evidence.json"), "utf8")) as unknown };
@@ -33,5 +33,3 @@ async function program() {
   }
   return {};
 }
-
-export = program();

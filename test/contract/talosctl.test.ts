@@ -3,13 +3,13 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { parseAllDocuments, stringify } from "yaml";
-import { talosEdit } from "../../components/checkout/talosEdit";
-import { networkRule } from "../../components/checkout/talosRule";
-import { talosSchema } from "../../components/config/platformConfig";
-import { patchNode, readFirewall } from "../../components/steps/network/talosctl";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { tempFolder } from "../support/tempFolder";
-import { describeWith } from "./condaTool";
+import { talosEdit } from "../../components/checkout/talosEdit.ts";
+import { networkRule } from "../../components/checkout/talosRule.ts";
+import { talosSchema } from "../../components/config/platformConfig.ts";
+import { patchNode, readFirewall } from "../../components/steps/network/talosctl.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { describeWith } from "./condaTool.ts";
 
 /* The Talos patches of stages network and land, with the real talosctl. It works on files only: no node is contacted. */
 

@@ -3,12 +3,12 @@ import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { unexpected, unseal } from "../../components/openbao/openBaoStatus";
-import { compareInventory } from "../../components/openbao/inventory/compareInventory";
-import { takeInventory } from "../../components/openbao/inventory/inventory";
-import type { Inventory } from "../../components/openbao/inventory/entries";
-import { ensureBao } from "../support/realServer/baoBinary";
-import { initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { unexpected, unseal } from "../../components/openbao/openBaoStatus.ts";
+import { compareInventory } from "../../components/openbao/inventory/compareInventory.ts";
+import { takeInventory } from "../../components/openbao/inventory/inventory.ts";
+import type { Inventory } from "../../components/openbao/inventory/entries.ts";
+import { ensureBao } from "../support/realServer/baoBinary.ts";
+import { initialised, RealBao, type Keys } from "../support/realServer/realBao.ts";
 
 const hmacKey = Buffer.alloc(32, 1);
 const DECRYPTING = ["aes", "chacha", "closed", "deleted", "rsa"];

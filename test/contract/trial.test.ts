@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { repairMountTables } from "../../components/openbao/mountTables";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { unseal } from "../../components/openbao/openBaoStatus";
-import { mountsOfCopy } from "../../components/openbao/passiveEngines";
-import { JobScript } from "../support/jobScripts/jobScript";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
-import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
-import { runTrial } from "../support/jobScripts/trialScript";
+import { repairMountTables } from "../../components/openbao/mountTables.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import { unseal } from "../../components/openbao/openBaoStatus.ts";
+import { mountsOfCopy } from "../../components/openbao/passiveEngines.ts";
+import { JobScript } from "../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao.ts";
+import { runTrial } from "../support/jobScripts/trialScript.ts";
 
 const { describe } = needsFileStorage();
 

@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { at } from "../../components/cluster/fields";
-import { keepRest } from "../../components/chart/values";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { partsOf, type RemedyPart } from "../../components/config/remedy";
-import { merged } from "../../components/release/values/mergeValues";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { configOf, NS, standaloneFixture, STATEFUL_SET } from "../support/fixtures/gateFixture";
-import { CHANGES, nested, USERS, type Values } from "./valueRemedies/changes";
-import { PRINTED, type PrintedRemedy } from "./valueRemedies/printed";
-import { differences, render, type Rendering } from "./valueRemedies/rendering";
+import { at } from "../../components/cluster/fields.ts";
+import { keepRest } from "../../components/chart/values.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { partsOf, type RemedyPart } from "../../components/config/remedy.ts";
+import { merged } from "../../components/release/values/mergeValues.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
+import { configOf, NS, standaloneFixture, STATEFUL_SET } from "../support/fixtures/gateFixture.ts";
+import { CHANGES, nested, USERS, type Values } from "./valueRemedies/changes.ts";
+import { PRINTED, type PrintedRemedy } from "./valueRemedies/printed.ts";
+import { differences, render, type Rendering } from "./valueRemedies/rendering.ts";
 
 const CHARTS = {
   "the stand-in chart": join(PROJECT_ROOT, "rehearsal/standins/chart/openbao"),

@@ -3,11 +3,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { yamlEdit } from "../../components/checkout/yamlEdit";
-import { helmText } from "../../components/release/values/helmText";
-import { toYaml } from "../../components/text/toYaml";
-import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { tempFolder } from "../support/tempFolder";
+import { yamlEdit } from "../../components/checkout/yamlEdit.ts";
+import { helmText } from "../../components/release/values/helmText.ts";
+import { toYaml } from "../../components/text/toYaml.ts";
+import { ensureTools, toolPath } from "../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 /* The real Helm and Kustomize read the strings that this program writes. No cluster is contacted. */
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { status, up, type ClusterStatus } from "../../rehearsal/cluster/cluster";
-import { waitFor } from "../../rehearsal/cluster/waitFor";
+import { status, up, type ClusterStatus } from "../../rehearsal/cluster/cluster.ts";
+import { waitFor } from "../../rehearsal/cluster/waitFor.ts";
 
 /** The test kills a control plane component, a container runtime and a kubelet. */
 const KILLED: readonly string[] = ["kube-scheduler", "node-2-containerd", "node-3-kubelet"];

@@ -1,14 +1,14 @@
 // Declares the tests of the row of scenarios.ts that the environment names. Each row gets a mocha process of its own.
 import assert from "node:assert/strict";
-import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
-import { runsIn, SCENARIO } from "../scopes";
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad.ts";
+import { runsIn, SCENARIO } from "../scopes.ts";
 import {
   assertEveryClaimHolds,
   rehearse,
   reportOf,
   type RehearsedRun,
-} from "../support/onCluster/rehearsedRun";
-import { argumentsOf, SCENARIOS, type Rehearsed } from "./scenarios";
+} from "../support/onCluster/rehearsedRun.ts";
+import { argumentsOf, SCENARIOS, type Rehearsed } from "./scenarios.ts";
 
 const row = SCENARIOS.find(({ name }) => name === process.env[SCENARIO]);
 assert.ok(row, `${SCENARIO} must name a row of test/e2e/scenarios.ts`);

@@ -1,21 +1,21 @@
 // Every migration that the tests run on the throw-away cluster. To run one: npm test -- --only NAME
-import type { Stage } from "../../components/config/configSchema";
-import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
-import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
-import { TEST_BUILD_BINARY } from "../../rehearsal/tools/toolList";
-import type { Scope } from "../scopes";
-import type { Timed } from "../timeBudget";
-import type { RehearsedRun } from "../support/onCluster/rehearsedRun";
-import { productionStackTests, reportTests, restartTests } from "./journeys/afterRehearsal";
-import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
-import { faultCampaign } from "./journeys/faultCampaign";
-import { likeProduction } from "./journeys/likeProduction";
-import { lostQuorum } from "./journeys/lostQuorum";
-import { manual } from "./journeys/manual";
-import { copiedPlugin } from "./journeys/plugin";
-import { stagingThenProduction } from "./journeys/stagingThenProduction";
-import { typicalInstallation } from "./journeys/typical";
-import { upgrade } from "./journeys/upgrade";
+import type { Stage } from "../../components/config/configSchema.ts";
+import { USE_STAND_IN } from "../../rehearsal/argoCd/controller.ts";
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad.ts";
+import { TEST_BUILD_BINARY } from "../../rehearsal/tools/toolList.ts";
+import type { Scope } from "../scopes.ts";
+import type { Timed } from "../timeBudget.ts";
+import type { RehearsedRun } from "../support/onCluster/rehearsedRun.ts";
+import { productionStackTests, reportTests, restartTests } from "./journeys/afterRehearsal.ts";
+import { mergedByHand, syncedByHand } from "./journeys/argoCdUser.ts";
+import { faultCampaign } from "./journeys/faultCampaign.ts";
+import { likeProduction } from "./journeys/likeProduction.ts";
+import { lostQuorum } from "./journeys/lostQuorum.ts";
+import { manual } from "./journeys/manual.ts";
+import { copiedPlugin } from "./journeys/plugin.ts";
+import { stagingThenProduction } from "./journeys/stagingThenProduction.ts";
+import { typicalInstallation } from "./journeys/typical.ts";
+import { upgrade } from "./journeys/upgrade.ts";
 
 interface Row extends Timed {
   readonly name: string;

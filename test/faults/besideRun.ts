@@ -1,5 +1,5 @@
 import type { ChildProcess } from "node:child_process";
-import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
+import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack.ts";
 
 /** A fault that is injected while a run is in progress, and is repaired afterwards. */
 export interface BesideRun {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
-import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns.ts";
+import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack.ts";
 
 /** A run that takes longer than this has hung, which counts as a failure. */
 const FAULT_SECONDS = 900;

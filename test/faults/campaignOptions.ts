@@ -1,11 +1,11 @@
 import { parseArgs } from "node:util";
-import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
-import { namedFaults } from "./chooseFaults";
-import { parseFault, stageOfStep } from "./fault";
-import type { FaultRunOptions } from "./faultRun";
-import { RUN_STAGES, movePathOf, type MovePath } from "./movePath";
-import { CLUSTER_FAULT_RECORDS } from "./clusterFault";
+import type { RunStage } from "../../rehearsal/pulumi/runStages.ts";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod.ts";
+import { namedFaults } from "./chooseFaults.ts";
+import { parseFault, stageOfStep } from "./fault.ts";
+import type { FaultRunOptions } from "./faultRun.ts";
+import { RUN_STAGES, movePathOf, type MovePath } from "./movePath.ts";
+import { CLUSTER_FAULT_RECORDS } from "./clusterFault.ts";
 
 export const USAGE = `npm run faults -- --runs N --seed S [options]
   --list            print all faults with their tests, and explain how to name one

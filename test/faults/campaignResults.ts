@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { programDigest } from "../../components/run/evidence/programDigest";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import type { RecordedCall } from "./chooseFaults";
-import { pathText, type MovePath } from "./movePath";
-import type { NumberedRun } from "./summary";
+import { programDigest } from "../../components/run/evidence/programDigest.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import type { RecordedCall } from "./chooseFaults.ts";
+import { pathText, type MovePath } from "./movePath.ts";
+import type { NumberedRun } from "./summary.ts";
 
 /** The program and options of a run. Results with a different key are counted separately. */
 export interface CampaignKey {

@@ -1,9 +1,9 @@
-import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { isOutage, PROXY_FAULTS } from "./inject/faultProxy";
-import { randomStream, type RandomStream } from "../../rehearsal/source/randomStream";
-import { isOfResources, mayBeAbsorbed, RUN_FAULTS, stageOf, stageOfStep, type Fault } from "./fault";
-import { RUN_STAGES, runStageOf } from "./movePath";
-import { mayBreakAt, CLUSTER_FAULT_RECORDS, CLUSTER_FAULTS, type ClusterFault } from "./clusterFault";
+import type { RunStage } from "../../rehearsal/pulumi/runStages.ts";
+import { isOutage, PROXY_FAULTS } from "./inject/faultProxy.ts";
+import { randomStream, type RandomStream } from "../../rehearsal/source/randomStream.ts";
+import { isOfResources, mayBeAbsorbed, RUN_FAULTS, stageOf, stageOfStep, type Fault } from "./fault.ts";
+import { RUN_STAGES, runStageOf } from "./movePath.ts";
+import { mayBreakAt, CLUSTER_FAULT_RECORDS, CLUSTER_FAULTS, type ClusterFault } from "./clusterFault.ts";
 
 /** One mutating call that a run without faults has made. */
 export interface RecordedCall {

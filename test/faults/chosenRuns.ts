@@ -1,8 +1,8 @@
-import type { Campaign } from "./campaignOptions";
-import type { CampaignResults } from "./campaignResults";
-import { chooseFaults } from "./chooseFaults";
-import type { FaultRunOptions } from "./faultRun";
-import type { NumberedRun } from "./summary";
+import type { Campaign } from "./campaignOptions.ts";
+import type { CampaignResults } from "./campaignResults.ts";
+import { chooseFaults } from "./chooseFaults.ts";
+import type { FaultRunOptions } from "./faultRun.ts";
+import type { NumberedRun } from "./summary.ts";
 
 export type DoRun = (number: number, faults: FaultRunOptions["faults"]) => Promise<NumberedRun>;
 

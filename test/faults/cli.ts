@@ -2,25 +2,25 @@
 // the mutating calls from which the other runs choose. Each result is saved at once, and the cluster is left up.
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
-import { cacheDir } from "../../rehearsal/tools/cache";
-import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { API_URL } from "../../rehearsal/cluster/layout";
-import { pkiFile, RUNNER } from "../../rehearsal/cluster/pki";
-import { kubeconfigThrough, startFaultProxy, type FaultProxy } from "./inject/faultProxy";
-import { healInjected } from "./inject/heal";
-import { endThrowAwayOnSignal } from "../../rehearsal/scenarios/interrupt";
-import { installCrds } from "../../rehearsal/standins/crds/installCrds";
-import { startHelmController } from "../../rehearsal/standins/helmController/start";
-import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { campaignOf, USAGE, type Campaign } from "./campaignOptions";
-import { CampaignResults, programOf } from "./campaignResults";
-import { chosenRuns, type DoRun } from "./chosenRuns";
-import { faultList, faultText } from "./fault";
-import { faultMatrix } from "./coverageDoc";
-import { faultRun, type FaultRunOptions, type FaultRunResult } from "./faultRun";
-import { summaryOf, type NumberedRun } from "./summary";
-import { runCommand } from "../../rehearsal/tools/runCommand";
+import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient.ts";
+import { cacheDir } from "../../rehearsal/tools/cache.ts";
+import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster.ts";
+import { API_URL } from "../../rehearsal/cluster/layout.ts";
+import { pkiFile, RUNNER } from "../../rehearsal/cluster/pki.ts";
+import { kubeconfigThrough, startFaultProxy, type FaultProxy } from "./inject/faultProxy.ts";
+import { healInjected } from "./inject/heal.ts";
+import { endThrowAwayOnSignal } from "../../rehearsal/scenarios/interrupt.ts";
+import { installCrds } from "../../rehearsal/standins/crds/installCrds.ts";
+import { startHelmController } from "../../rehearsal/standins/helmController/start.ts";
+import { ensureTools, toolPath } from "../../rehearsal/tools/tools.ts";
+import { campaignOf, USAGE, type Campaign } from "./campaignOptions.ts";
+import { CampaignResults, programOf } from "./campaignResults.ts";
+import { chosenRuns, type DoRun } from "./chosenRuns.ts";
+import { faultList, faultText } from "./fault.ts";
+import { faultMatrix } from "./coverageDoc.ts";
+import { faultRun, type FaultRunOptions, type FaultRunResult } from "./faultRun.ts";
+import { summaryOf, type NumberedRun } from "./summary.ts";
+import { runCommand } from "../../rehearsal/tools/runCommand.ts";
 
 const started = Date.now();
 

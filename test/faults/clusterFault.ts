@@ -1,6 +1,6 @@
-import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { CUTS, type Cut } from "../../rehearsal/cluster/packetFilter";
-import { RUN_STAGES } from "./movePath";
+import type { RunStage } from "../../rehearsal/pulumi/runStages.ts";
+import { CUTS, type Cut } from "../../rehearsal/cluster/packetFilter.ts";
+import { RUN_STAGES } from "./movePath.ts";
 
 /** The faults that are injected into the cluster during a run, such as lost packets and full volumes. */
 export const CLUSTER_FAULTS = [

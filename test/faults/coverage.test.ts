@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { FAULT_ROWS } from "./coverage";
-import { faultMatrix, testFiles, testsOf } from "./coverageDoc";
-import { parseFault } from "./fault";
+import { FAULT_ROWS } from "./coverage.ts";
+import { faultMatrix, testFiles, testsOf } from "./coverageDoc.ts";
+import { parseFault } from "./fault.ts";
 
 describe("the fault matrix", () => {
   const files = testFiles();

@@ -1,10 +1,10 @@
 // The fault matrix that `npm run faults -- --list` prints, from the records of coverage.ts.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MUTATIONS } from "../mutations/mutations";
-import { FAULT_ROWS, type FaultRow } from "./coverage";
+import { MUTATIONS } from "../mutations/mutations.ts";
+import { FAULT_ROWS, type FaultRow } from "./coverage.ts";
 
-const TESTS = join(__dirname, "..");
+const TESTS = join(import.meta.dirname, "..");
 
 const HEAD = `# Faults
 

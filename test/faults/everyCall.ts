@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { EVERY_CALL, FAILPOINT, REACHED } from "../../components/cluster/failpoint";
-import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import { boundedRun } from "./boundedRun";
-import type { FaultedStage } from "./faultedStage";
+import { EVERY_CALL, FAILPOINT, REACHED } from "../../components/cluster/failpoint.ts";
+import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack.ts";
+import { boundedRun } from "./boundedRun.ts";
+import type { FaultedStage } from "./faultedStage.ts";
 
 /** This is more than twice the number of calls in any stage. */
 const MOST_DEATHS = 1000;

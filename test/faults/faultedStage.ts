@@ -1,10 +1,10 @@
-import { breakRun, type Breaker } from "./breakRun";
-import { isOutage } from "./inject/faultProxy";
-import { failureReason } from "../../rehearsal/pulumi/errorLines";
-import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
-import { faultText, mayBeAbsorbed, type Fault } from "./fault";
-import { STOPPED } from "../../components/gate/report";
-import { withoutReason, wrongOutcome } from "./wrongOutcome";
+import { breakRun, type Breaker } from "./breakRun.ts";
+import { isOutage } from "./inject/faultProxy.ts";
+import { failureReason } from "../../rehearsal/pulumi/errorLines.ts";
+import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack.ts";
+import { faultText, mayBeAbsorbed, type Fault } from "./fault.ts";
+import { STOPPED } from "../../components/gate/report.ts";
+import { withoutReason, wrongOutcome } from "./wrongOutcome.ts";
 
 /** The first `pulumi up` after a fault may still fail on a Lease or a Job that the fault has left. */
 const PLAIN_RUNS = 3;

@@ -1,15 +1,15 @@
 import { type ChildProcess, execFile } from "node:child_process";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import { initJobSaid, removeInitJob, startInitJob, type InitJobWord } from "./inject/initJob";
-import { signalRun } from "../../rehearsal/pulumi/pulumiRuns";
-import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import type { BesideRun } from "./besideRun";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import { initJobSaid, removeInitJob, startInitJob, type InitJobWord } from "./inject/initJob.ts";
+import { signalRun } from "../../rehearsal/pulumi/pulumiRuns.ts";
+import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack.ts";
+import type { BesideRun } from "./besideRun.ts";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
-import { podsPath } from "../../components/cluster/paths";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { untilReady } from "../support/onCluster/podReady";
+import { podsPath } from "../../components/cluster/paths.ts";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
+import { untilReady } from "../support/onCluster/podReady.ts";
 
 /**
  * Recovery can take several refusals, each with one command: first remove the store, then restore the keys.

@@ -1,13 +1,13 @@
 // Kills the leader repeatedly after the migration, while clients write (F70).
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { podsPath } from "../../components/cluster/paths";
-import { longestOutage, type LoadLog } from "../../rehearsal/load/loadLog";
-import { PODS } from "../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { healthOfServers, wholeCluster, type LookAtHealth } from "../support/fixtures/wholeCluster";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../components/cluster/paths.ts";
+import { longestOutage, type LoadLog } from "../../rehearsal/load/loadLog.ts";
+import { PODS } from "../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces.ts";
+import { healthOfServers, wholeCluster, type LookAtHealth } from "../support/fixtures/wholeCluster.ts";
 import { readFileSync } from "node:fs";
-import { clusterPids } from "../../rehearsal/cluster/cgroups";
+import { clusterPids } from "../../rehearsal/cluster/cgroups.ts";
 
 /** The operations on the servers. A test can replace them. */
 export interface LeaderDeeds {

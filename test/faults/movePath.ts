@@ -1,10 +1,10 @@
-import { METHOD_NAMES, type MethodName } from "../../components/config/migrationMethod";
-import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
-import { LAST_STAGES } from "../../rehearsal/options/lastStage";
-import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
-import { sealProblems } from "../../rehearsal/options/optionRules";
-import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/seal";
+import { METHOD_NAMES, type MethodName } from "../../components/config/migrationMethod.ts";
+import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema.ts";
+import { LAST_STAGES } from "../../rehearsal/options/lastStage.ts";
+import type { RunStage } from "../../rehearsal/pulumi/runStages.ts";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod.ts";
+import { sealProblems } from "../../rehearsal/options/optionRules.ts";
+import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/seal.ts";
 
 /** Every run stage that a fault can be in. */
 export const RUN_STAGES: readonly RunStage[] = [...MIGRATION_STAGES, "rollback", "cleanup"];

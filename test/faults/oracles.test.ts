@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import type { OpenBaoReply } from "../../components/openbao/openBaoClient";
-import type { Attempt, LoadLog } from "../../rehearsal/load/loadLog";
-import { verifyAcknowledged } from "../../rehearsal/load/verifyAcknowledged";
-import { keyProblems } from "./oracles";
-import { FakeKube } from "../support/fakes/fakeKube";
+import type { OpenBaoReply } from "../../components/openbao/openBaoClient.ts";
+import type { Attempt, LoadLog } from "../../rehearsal/load/loadLog.ts";
+import { verifyAcknowledged } from "../../rehearsal/load/verifyAcknowledged.ts";
+import { keyProblems } from "./oracles.ts";
+import { FakeKube } from "../support/fakes/fakeKube.ts";
 
 describe("the verification of a client's acknowledged writes (F23)", () => {
   const write = (sequence: number, ok: boolean): Attempt => {

@@ -1,19 +1,19 @@
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { claimsOfReseed } from "../../rehearsal/claims/reseedClaims";
-import { cleanupClaims } from "../../rehearsal/claims/cleanupClaims";
-import { fileStorageClaims } from "../../rehearsal/claims/fileStorageClaim";
-import type { LoadLog } from "../../rehearsal/load/loadLog";
-import { outcomeClaims, observeOutcome } from "../../rehearsal/claims/outcome";
-import type { Claim } from "../../rehearsal/claims/claim";
-import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
-import { KEY_SECRET, PLATFORM_NAMES } from "../../rehearsal/objects/names";
-import { KEYS_PATH } from "../../rehearsal/source/initialise";
-import type { MovePath } from "./movePath";
-import { untilReady } from "../support/onCluster/podReady";
-import { withServer, clusterIdOf } from "../../rehearsal/cluster/servers";
-import { conceal } from "../../components/openbao/keys/concealed";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { claimsOfReseed } from "../../rehearsal/claims/reseedClaims.ts";
+import { cleanupClaims } from "../../rehearsal/claims/cleanupClaims.ts";
+import { fileStorageClaims } from "../../rehearsal/claims/fileStorageClaim.ts";
+import type { LoadLog } from "../../rehearsal/load/loadLog.ts";
+import { outcomeClaims, observeOutcome } from "../../rehearsal/claims/outcome.ts";
+import type { Claim } from "../../rehearsal/claims/claim.ts";
+import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack.ts";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod.ts";
+import { KEY_SECRET, PLATFORM_NAMES } from "../../rehearsal/objects/names.ts";
+import { KEYS_PATH } from "../../rehearsal/source/initialise.ts";
+import type { MovePath } from "./movePath.ts";
+import { untilReady } from "../support/onCluster/podReady.ts";
+import { withServer, clusterIdOf } from "../../rehearsal/cluster/servers.ts";
+import { conceal } from "../../components/openbao/keys/concealed.ts";
 
 const SOURCE = { names: PLATFORM_NAMES, tls: false, replicas: 3 };
 

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
-import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import type { BesideRun } from "./besideRun";
-import { boundedRun } from "./boundedRun";
-import { STOPPED } from "../../components/gate/report";
-import { wrongOutcome } from "./wrongOutcome";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns.ts";
+import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack.ts";
+import type { BesideRun } from "./besideRun.ts";
+import { boundedRun } from "./boundedRun.ts";
+import { STOPPED } from "../../components/gate/report.ts";
+import { wrongOutcome } from "./wrongOutcome.ts";
 
 const GATE_SECONDS = 120;
 const LOOK_MS = 20;

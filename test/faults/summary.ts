@@ -1,10 +1,10 @@
-import type { Campaign } from "./campaignOptions";
-import { isAt, type RecordedCall } from "./chooseFaults";
-import { parseFault } from "./fault";
-import { pathText } from "./movePath";
-import type { FaultedStage } from "./faultedStage";
-import type { FaultRunResult } from "./faultRun";
-import { NOT_WHOLE } from "./oracles";
+import type { Campaign } from "./campaignOptions.ts";
+import { isAt, type RecordedCall } from "./chooseFaults.ts";
+import { parseFault } from "./fault.ts";
+import { pathText } from "./movePath.ts";
+import type { FaultedStage } from "./faultedStage.ts";
+import type { FaultRunResult } from "./faultRun.ts";
+import { NOT_WHOLE } from "./oracles.ts";
 
 /** One faulted run with its number. */
 export interface NumberedRun {

@@ -1,4 +1,4 @@
-import { mustHold, CLUSTER_FAULT_RECORDS, type ClusterFault } from "./clusterFault";
+import { mustHold, CLUSTER_FAULT_RECORDS, type ClusterFault } from "./clusterFault.ts";
 
 interface EndedRun {
   readonly code: number;

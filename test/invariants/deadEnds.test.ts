@@ -5,10 +5,10 @@ import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { xorshift128plus } from "pure-rand/generator/xorshift128plus";
-import { ALL_DEAD_ENDS } from "../scopes";
-import { NS } from "../support/fixtures/gateFixture";
-import { propertyRuns } from "../support/propertyRuns";
-import { FAULTS } from "../support/simulation/faultyProcess";
+import { ALL_DEAD_ENDS } from "../scopes.ts";
+import { NS } from "../support/fixtures/gateFixture.ts";
+import { propertyRuns } from "../support/propertyRuns.ts";
+import { FAULTS } from "../support/simulation/faultyProcess.ts";
 import {
   afterFault,
   afterRefusal,
@@ -21,9 +21,9 @@ import {
   settle,
   type Interruption,
   type Run,
-} from "../support/simulation/interruptedRun";
-import { OBSTACLES, type Obstacle } from "../support/simulation/obstacles";
-import { SETUPS, type Setup } from "../support/simulation/simulatedCluster";
+} from "../support/simulation/interruptedRun.ts";
+import { OBSTACLES, type Obstacle } from "../support/simulation/obstacles.ts";
+import { SETUPS, type Setup } from "../support/simulation/simulatedCluster.ts";
 
 const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
 const IS_WRITE = /: (create|mergePatch|replace|remove|helm|request PUT)/;

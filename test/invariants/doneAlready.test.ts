@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { stop } from "../../components/steps/cutover/stop";
-import { carry } from "../../components/steps/cutover/carry";
-import { roll } from "../../components/steps/cutover/roll";
-import { applyReplicas } from "../../components/steps/replicas/applyReplicas";
-import { failoverDrill } from "../../components/steps/verify/failoverDrill";
-import { restartNodes } from "../../components/steps/verify/restartNodes";
-import { services } from "../../components/steps/verify/services";
-import { planSteps } from "../../components/run/plan";
-import { findsDone } from "../support/refuses";
-import { StepFixture, oneNode, raftValues, pausedOnRaft } from "../support/fixtures/stepContext";
-import { OLD_VALUES } from "../support/fixtures/rollbackFixture";
-import { scriptOf } from "../support/fixtures/stepFixtures";
+import { stop } from "../../components/steps/cutover/stop.ts";
+import { carry } from "../../components/steps/cutover/carry.ts";
+import { roll } from "../../components/steps/cutover/roll.ts";
+import { applyReplicas } from "../../components/steps/replicas/applyReplicas.ts";
+import { failoverDrill } from "../../components/steps/verify/failoverDrill.ts";
+import { restartNodes } from "../../components/steps/verify/restartNodes.ts";
+import { services } from "../../components/steps/verify/services.ts";
+import { planSteps } from "../../components/run/plan.ts";
+import { findsDone } from "../support/refuses.ts";
+import { StepFixture, oneNode, raftValues, pausedOnRaft } from "../support/fixtures/stepContext.ts";
+import { OLD_VALUES } from "../support/fixtures/rollbackFixture.ts";
+import { scriptOf } from "../support/fixtures/stepFixtures.ts";
 
 describe("once the data is on Raft, even without a journal (hazard F5), nothing is left to do for step", () => {
   for (const [step, id] of [

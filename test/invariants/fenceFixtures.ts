@@ -1,20 +1,20 @@
 import { join } from "node:path";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { raftLayer } from "../../components/release/values/raftLayer";
-import { valuesRecord } from "../../components/release/values/originalValues";
-import { runPhases } from "../../components/steps/runStep";
-import type { AnyContext } from "../../components/run/step";
-import { pause } from "../../components/steps/cutover/pause";
-import { PAUSED_ANNOTATION } from "../../components/release/release";
-import { EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
-import { FakeHelm } from "../support/fakes/fakeHelm";
-import { fakeServer, intercepted, peer } from "../support/fakes/fakeOpenBao";
-import { revisionPath } from "../support/fixtures/helmRelease";
-import { HelmFixture, STANDALONE } from "../support/fixtures/helmFixture";
-import { LandedFixture, OWNER as LANDED_OWNER } from "../support/fixtures/landedFixture";
-import { bounded, obeyed, type Path } from "../support/fixtures/obeyedFixture";
-import { OWNER, ownedRelease } from "../support/fixtures/ownedRelease";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { raftLayer } from "../../components/release/values/raftLayer.ts";
+import { valuesRecord } from "../../components/release/values/originalValues.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import type { AnyContext } from "../../components/run/step.ts";
+import { pause } from "../../components/steps/cutover/pause.ts";
+import { PAUSED_ANNOTATION } from "../../components/release/release.ts";
+import { EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture.ts";
+import { FakeHelm } from "../support/fakes/fakeHelm.ts";
+import { fakeServer, intercepted, peer } from "../support/fakes/fakeOpenBao.ts";
+import { revisionPath } from "../support/fixtures/helmRelease.ts";
+import { HelmFixture, STANDALONE } from "../support/fixtures/helmFixture.ts";
+import { LandedFixture, OWNER as LANDED_OWNER } from "../support/fixtures/landedFixture.ts";
+import { bounded, obeyed, type Path } from "../support/fixtures/obeyedFixture.ts";
+import { OWNER, ownedRelease } from "../support/fixtures/ownedRelease.ts";
 import {
   JOBS,
   RELEASE,
@@ -25,18 +25,18 @@ import {
   SECRETS,
   raftValues,
   PODS,
-} from "../support/fixtures/stepContext";
-import { follower } from "../../components/steps/replicas/follower";
-import { FollowerFixture } from "../support/fixtures/followerFixture";
-import { annotated, moved, noServer, OLD_VALUES } from "../support/fixtures/rollbackFixture";
-import { VotersFixture } from "../support/fixtures/votersFixture";
-import { copyingPods } from "../support/fakes/copyingPods";
-import { jobsEnd } from "../support/fakes/jobsEnd";
-import { carryFixtures, scriptOf, fixtures, withServiceValues } from "../support/fixtures/stepFixtures";
-import { tempFolder } from "../support/tempFolder";
-import { UPGRADE_ANNOTATION, fluxRelease } from "../../components/release/flux/helmRelease";
-import { ArgocdFixture, RAFT_LAYER } from "../support/fixtures/argocdFixture";
-import { CHART_REVISION } from "../../components/cluster/copyContainer";
+} from "../support/fixtures/stepContext.ts";
+import { follower } from "../../components/steps/replicas/follower.ts";
+import { FollowerFixture } from "../support/fixtures/followerFixture.ts";
+import { annotated, moved, noServer, OLD_VALUES } from "../support/fixtures/rollbackFixture.ts";
+import { VotersFixture } from "../support/fixtures/votersFixture.ts";
+import { copyingPods } from "../support/fakes/copyingPods.ts";
+import { jobsEnd } from "../support/fakes/jobsEnd.ts";
+import { carryFixtures, scriptOf, fixtures, withServiceValues } from "../support/fixtures/stepFixtures.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { UPGRADE_ANNOTATION, fluxRelease } from "../../components/release/flux/helmRelease.ts";
+import { ArgocdFixture, RAFT_LAYER } from "../support/fixtures/argocdFixture.ts";
+import { CHART_REVISION } from "../../components/cluster/copyContainer.ts";
 
 type Make = (fixture: StepFixture) => StepFixture | Promise<StepFixture>;
 

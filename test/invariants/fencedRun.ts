@@ -1,14 +1,14 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { type KubeClient, KubeError } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { Journal } from "../../components/cluster/journal";
-import { streaming, type OpenBao, type StreamingOpenBao } from "../../components/openbao/openBaoClient";
-import { runPhases } from "../../components/steps/runStep";
-import type { Step, AnyContext } from "../../components/run/step";
-import { withAbortableWaits } from "../../components/run/waitGuard";
-import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../components/release/release";
-import { underLease } from "../../components/access/underLease";
-import { LeaseHeld } from "../../components/cluster/lease";
+import { type KubeClient, KubeError } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { Journal } from "../../components/cluster/journal.ts";
+import { streaming, type OpenBao, type StreamingOpenBao } from "../../components/openbao/openBaoClient.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import type { Step, AnyContext } from "../../components/run/step.ts";
+import { withAbortableWaits } from "../../components/run/waitGuard.ts";
+import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../components/release/release.ts";
+import { underLease } from "../../components/access/underLease.ts";
+import { LeaseHeld } from "../../components/cluster/lease.ts";
 
 /** How one run of a step checked its Lease before its writes. */
 export interface FencedRun {

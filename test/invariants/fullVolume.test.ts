@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import type { Step } from "../../components/run/step";
-import { carry } from "../../components/steps/cutover/carry";
-import { keyProof } from "../../components/steps/backup/keyProof";
-import { rollbackSwap } from "../../components/steps/rollback/rollbackSwap";
-import { COPYING_BAO, JobScript, REAL } from "../support/jobScripts/jobScript";
-import { jobsEnd } from "../support/fakes/jobsEnd";
-import { refuses } from "../support/refuses";
-import { StepFixture } from "../support/fixtures/stepContext";
-import { needs } from "../support/needs";
+import type { Step } from "../../components/run/step.ts";
+import { carry } from "../../components/steps/cutover/carry.ts";
+import { keyProof } from "../../components/steps/backup/keyProof.ts";
+import { rollbackSwap } from "../../components/steps/rollback/rollbackSwap.ts";
+import { COPYING_BAO, JobScript, REAL } from "../support/jobScripts/jobScript.ts";
+import { jobsEnd } from "../support/fakes/jobsEnd.ts";
+import { refuses } from "../support/refuses.ts";
+import { StepFixture } from "../support/fixtures/stepContext.ts";
+import { needs } from "../support/needs.ts";
 
 needs("Linux").describe("a full or read-only data volume (hazard F33)", () => {
   let script: JobScript;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { COPYING_BAO, JobScript } from "../support/jobScripts/jobScript";
-import { filesOf, keepStates, putState } from "../support/jobScripts/killedJob";
-import { needs } from "../support/needs";
+import { COPYING_BAO, JobScript } from "../support/jobScripts/jobScript.ts";
+import { filesOf, keepStates, putState } from "../support/jobScripts/killedJob.ts";
+import { needs } from "../support/needs.ts";
 
 const THIS = { MIGRATION: "this-migration" };
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { planSteps } from "../../components/run/plan";
-import type { StepRecord } from "../../components/run/stepRecord";
-import { fencedRun, LOST, type FencedRun } from "./fencedRun";
-import { fenceFixtures, type FenceFixture } from "./fenceFixtures";
-import type { Path } from "../support/fixtures/obeyedFixture";
-import { scriptOf } from "../support/fixtures/stepFixtures";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import { planSteps } from "../../components/run/plan.ts";
+import type { StepRecord } from "../../components/run/stepRecord.ts";
+import { fencedRun, LOST, type FencedRun } from "./fencedRun.ts";
+import { fenceFixtures, type FenceFixture } from "./fenceFixtures.ts";
+import type { Path } from "../support/fixtures/obeyedFixture.ts";
+import { scriptOf } from "../support/fixtures/stepFixtures.ts";
 
 /**
  * These steps write only to Git, this machine, the nodes or a probe's own pods, or only after a snapshot,

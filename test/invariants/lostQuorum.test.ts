@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { follower } from "../../components/steps/replicas/follower";
-import { failoverDrill } from "../../components/steps/verify/failoverDrill";
-import { services } from "../../components/steps/verify/services";
-import { runPhases } from "../../components/steps/runStep";
-import { PODS, pausedOnRaft } from "../support/fixtures/stepContext";
-import { intercepted } from "../support/fakes/fakeOpenBao";
-import { simulateTime } from "../support/simulatedTime";
+import { follower } from "../../components/steps/replicas/follower.ts";
+import { failoverDrill } from "../../components/steps/verify/failoverDrill.ts";
+import { services } from "../../components/steps/verify/services.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import { PODS, pausedOnRaft } from "../support/fixtures/stepContext.ts";
+import { intercepted } from "../support/fakes/fakeOpenBao.ts";
+import { simulateTime } from "../support/simulatedTime.ts";
 
 describe("if two of three nodes are lost after the cutover (F43),", () => {
   simulateTime();

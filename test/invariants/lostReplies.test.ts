@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { KubeError } from "../../components/cluster/kubeClient";
-import type { Step } from "../../components/run/step";
-import { carry } from "../../components/steps/cutover/carry";
-import { externalSecrets } from "../../components/steps/verify/externalSecrets";
-import { stop } from "../../components/steps/cutover/stop";
-import { JOBS, StepFixture, SCALE } from "../support/fixtures/stepContext";
-import { jobsEnd } from "../support/fakes/jobsEnd";
+import { KubeError } from "../../components/cluster/kubeClient.ts";
+import type { Step } from "../../components/run/step.ts";
+import { carry } from "../../components/steps/cutover/carry.ts";
+import { externalSecrets } from "../../components/steps/verify/externalSecrets.ts";
+import { stop } from "../../components/steps/cutover/stop.ts";
+import { JOBS, StepFixture, SCALE } from "../support/fixtures/stepContext.ts";
+import { jobsEnd } from "../support/fakes/jobsEnd.ts";
 
 const DB = { namespace: "apps", name: "db" };
 

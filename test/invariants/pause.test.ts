@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { planSteps } from "../../components/run/plan";
-import { setAside } from "../../components/steps/cutover/setAside";
-import { finalSnapshot } from "../../components/steps/cutover/finalSnapshot";
-import { restore } from "../../components/steps/cutover/restore";
-import { init } from "../../components/steps/cutover/init";
-import type { Step } from "../../components/run/step";
-import { runPhases } from "../../components/steps/runStep";
-import { scriptOf } from "../support/fixtures/stepFixtures";
-import { StepFixture, RAFT_VALUES, RELEASE } from "../support/fixtures/stepContext";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import { planSteps } from "../../components/run/plan.ts";
+import { setAside } from "../../components/steps/cutover/setAside.ts";
+import { finalSnapshot } from "../../components/steps/cutover/finalSnapshot.ts";
+import { restore } from "../../components/steps/cutover/restore.ts";
+import { init } from "../../components/steps/cutover/init.ts";
+import type { Step } from "../../components/run/step.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import { scriptOf } from "../support/fixtures/stepFixtures.ts";
+import { StepFixture, RAFT_VALUES, RELEASE } from "../support/fixtures/stepContext.ts";
 
 /** The steps that do not require the pause although their stage does, each with the reason. */
 const WITHOUT: Readonly<Record<string, string>> = {

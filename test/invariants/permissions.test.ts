@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
-import { Journal } from "../../components/cluster/journal";
-import { reaches, STAGES, type Stage } from "../../components/config/configSchema";
-import { permissionName } from "../../components/cluster/permission";
+import { Journal } from "../../components/cluster/journal.ts";
+import { reaches, STAGES, type Stage } from "../../components/config/configSchema.ts";
+import { permissionName } from "../../components/cluster/permission.ts";
 import {
   DIAGNOSIS_PERMISSIONS,
   QUOTA_PERMISSIONS,
   RESEED_PERMISSIONS,
   PERMISSIONS,
   ROLLBACK_PERMISSIONS_STAGE,
-} from "../../components/gate/permissions/permissions";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { runPhases } from "../../components/steps/runStep";
-import type { Step, AnyContext } from "../../components/run/step";
-import { fluxFacts } from "../../components/release/flux/fluxFacts";
-import { planSteps } from "../../components/run/plan";
-import type { PlanStage } from "../../components/run/stepRecord";
-import { StepFixture } from "../support/fixtures/stepContext";
-import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
-import { LABEL_PERMISSIONS, POLICY_READS } from "../../docs/generate/gateReads";
-import { recordingPermissions } from "../support/gate/usedPermissions";
+} from "../../components/gate/permissions/permissions.ts";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import type { Step, AnyContext } from "../../components/run/step.ts";
+import { fluxFacts } from "../../components/release/flux/fluxFacts.ts";
+import { planSteps } from "../../components/run/plan.ts";
+import type { PlanStage } from "../../components/run/stepRecord.ts";
+import { StepFixture } from "../support/fixtures/stepContext.ts";
+import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures.ts";
+import { LABEL_PERMISSIONS, POLICY_READS } from "../../docs/generate/gateReads.ts";
+import { recordingPermissions } from "../support/gate/usedPermissions.ts";
 
 const COMMON = [
   ...PERMISSIONS,

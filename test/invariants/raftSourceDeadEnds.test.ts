@@ -2,11 +2,11 @@
 // and no service registration.
 import * as fc from "fast-check";
 import assert from "node:assert/strict";
-import { ALL_DEAD_ENDS } from "../scopes";
-import { propertyRuns } from "../support/propertyRuns";
-import { FAULTS } from "../support/simulation/faultyProcess";
-import { assertNoDeadEnd, callsOf, RESTARTS, type Run } from "../support/simulation/interruptedRun";
-import { RAFT_SOURCES, SETUPS } from "../support/simulation/simulatedCluster";
+import { ALL_DEAD_ENDS } from "../scopes.ts";
+import { propertyRuns } from "../support/propertyRuns.ts";
+import { FAULTS } from "../support/simulation/faultyProcess.ts";
+import { assertNoDeadEnd, callsOf, RESTARTS, type Run } from "../support/simulation/interruptedRun.ts";
+import { RAFT_SOURCES, SETUPS } from "../support/simulation/simulatedCluster.ts";
 
 const RUNS: readonly Run["run"][] = [
   "cutover",

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { readClusterState } from "../../components/gate/read/clusterState";
-import { startJob } from "../../components/jobs/nodeJob";
-import type { Step, AnyContext } from "../../components/run/step";
-import { readServerState } from "../../components/server/serverState";
-import { runWithNext, withContexts } from "../../components/steps/runStep";
-import { configOf, raftFixture, standaloneFixture } from "../support/fixtures/gateFixture";
-import { pausedOnRaft } from "../support/fixtures/stepContext";
-import { RoundTrips } from "../support/fakes/roundTrips";
-import { proveTarget } from "../../components/access/provenTarget";
+import { readClusterState } from "../../components/gate/read/clusterState.ts";
+import { startJob } from "../../components/jobs/nodeJob.ts";
+import type { Step, AnyContext } from "../../components/run/step.ts";
+import { readServerState } from "../../components/server/serverState.ts";
+import { runWithNext, withContexts } from "../../components/steps/runStep.ts";
+import { configOf, raftFixture, standaloneFixture } from "../support/fixtures/gateFixture.ts";
+import { pausedOnRaft } from "../support/fixtures/stepContext.ts";
+import { RoundTrips } from "../support/fakes/roundTrips.ts";
+import { proveTarget } from "../../components/access/provenTarget.ts";
 
 const idle: Step = {
   id: "idle",

@@ -1,13 +1,13 @@
 // No check may keep a colleague from ending an outage.
 import assert from "node:assert/strict";
-import { findingLines } from "../../components/gate/findingLines";
-import { blocks } from "../../components/gate/report";
-import { keyFingerprint } from "../../components/openbao/keys/proveKey";
-import { fluxRelease } from "../../components/release/flux/helmRelease";
-import { valuesRecord } from "../../components/release/values/originalValues";
-import { stepsForConfig } from "../../components/run/plan";
-import { peer } from "../support/fakes/fakeOpenBao";
-import { MISSING_FILE, WITHOUT_TOKEN } from "../support/takeOver/colleague";
+import { findingLines } from "../../components/gate/findingLines.ts";
+import { blocks } from "../../components/gate/report.ts";
+import { keyFingerprint } from "../../components/openbao/keys/proveKey.ts";
+import { fluxRelease } from "../../components/release/flux/helmRelease.ts";
+import { valuesRecord } from "../../components/release/values/originalValues.ts";
+import { stepsForConfig } from "../../components/run/plan.ts";
+import { peer } from "../support/fakes/fakeOpenBao.ts";
+import { MISSING_FILE, WITHOUT_TOKEN } from "../support/takeOver/colleague.ts";
 import {
   configOf,
   inProduction,
@@ -19,11 +19,11 @@ import {
   STATEFUL_SET,
   UNSEAL_KEY,
   type GateFixture,
-} from "../support/fixtures/gateFixture";
-import { keyFileWith } from "../support/fixtures/keyFiles";
-import { withJournal, type Entries } from "../support/fixtures/movedStates";
-import { keyShares } from "../support/fixtures/sharedSeal";
-import { raftValues } from "../support/fixtures/stepContext";
+} from "../support/fixtures/gateFixture.ts";
+import { keyFileWith } from "../support/fixtures/keyFiles.ts";
+import { withJournal, type Entries } from "../support/fixtures/movedStates.ts";
+import { keyShares } from "../support/fixtures/sharedSeal.ts";
+import { raftValues } from "../support/fixtures/stepContext.ts";
 
 const POD = `${NS}/pods/openbao-0`;
 const STORED = { fingerprint: keyFingerprint(UNSEAL_KEY, "store") };

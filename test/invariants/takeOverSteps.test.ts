@@ -1,21 +1,21 @@
 // In a new Pulumi stack every step runs again. None may keep a colleague from ending an outage.
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS, type MigrationMethod } from "../../components/config/migrationMethod";
-import { TO_FILE_STORAGE } from "../../components/config/rollbackMode";
-import { keyFingerprint } from "../../components/openbao/keys/proveKey";
-import { planSteps } from "../../components/run/plan";
-import type { StepRecord } from "../../components/run/stepRecord";
-import { loadStep } from "../../components/steps/loadStep";
-import { asColleague, MISSING_FILE } from "../support/takeOver/colleague";
-import { keyFileWith } from "../support/fixtures/keyFiles";
-import { moved, noServer } from "../support/fixtures/rollbackFixture";
-import { keyShares } from "../support/fixtures/sharedSeal";
-import { POD, STEP_KEY, type Input, StepFixture } from "../support/fixtures/stepContext";
-import { stop } from "../../components/steps/cutover/stop";
-import { runPhases } from "../../components/steps/runStep";
-import { copyingPods } from "../support/fakes/copyingPods";
-import { fixtures } from "../support/fixtures/stepFixtures";
-import { obeyed } from "../support/fixtures/obeyedFixture";
+import { MIGRATION_METHODS, type MigrationMethod } from "../../components/config/migrationMethod.ts";
+import { TO_FILE_STORAGE } from "../../components/config/rollbackMode.ts";
+import { keyFingerprint } from "../../components/openbao/keys/proveKey.ts";
+import { planSteps } from "../../components/run/plan.ts";
+import type { StepRecord } from "../../components/run/stepRecord.ts";
+import { loadStep } from "../../components/steps/loadStep.ts";
+import { asColleague, MISSING_FILE } from "../support/takeOver/colleague.ts";
+import { keyFileWith } from "../support/fixtures/keyFiles.ts";
+import { moved, noServer } from "../support/fixtures/rollbackFixture.ts";
+import { keyShares } from "../support/fixtures/sharedSeal.ts";
+import { POD, STEP_KEY, type Input, StepFixture } from "../support/fixtures/stepContext.ts";
+import { stop } from "../../components/steps/cutover/stop.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import { copyingPods } from "../support/fakes/copyingPods.ts";
+import { fixtures } from "../support/fixtures/stepFixtures.ts";
+import { obeyed } from "../support/fixtures/obeyedFixture.ts";
 
 /** What step key-proof has recorded, for each way in which the first operator unsealed. */
 const PROOFS = {

@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { MUTATIONS } from "./mutations";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { MUTATIONS } from "./mutations.ts";
 
 const PARTS = ["components", "rehearsal", "test", "docs", "index.ts", "config.ts", "program.cjs"];
 const SETTINGS = ["package.json", "package-lock.json", "tsconfig.json", "Pulumi.yaml", "README.md"];
@@ -101,7 +101,7 @@ describe("the tests catch a known bug when its guard is removed from the code:",
   /** @throws Error if the tests did not run. A file that does not load does not count as a failing test. */
   function run(test: string, grep: string): Report {
     const mocha = join(PROJECT_ROOT, "node_modules/mocha/bin/mocha.js");
-    const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
+    const load = ["--no-config", "--require", "./test/support/rootHooks.ts"];
     const options = [...load, "--timeout", "60000", "--reporter", "json", "--grep", grep];
     const { stdout, stderr } = spawnSync(process.execPath, [mocha, ...options, test], {
       cwd: project,

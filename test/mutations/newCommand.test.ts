@@ -5,15 +5,15 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { tempFolder } from "../support/tempFolder";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 const FILE = "components/cli/newCommand.ts";
 const START = [
-  'import { unseal } from "../openbao/openBaoStatus";',
-  'import { serverClient } from "../access/serverClients";',
-  'declare const ctx: import("../run/step").StepContext;',
-  'declare const access: Required<import("../gate/read/clusterState").ClusterAccess>;',
+  'import { unseal } from "../openbao/openBaoStatus.ts";',
+  'import { serverClient } from "../access/serverClients.ts";',
+  'declare const ctx: import("../run/step.ts").StepContext;',
+  'declare const access: Required<import("../gate/read/clusterState.ts").ClusterAccess>;',
   'void unseal(ctx.bao("openbao-0"), "key");',
   'void ctx.kube.remove("/pod");',
   'void access.kube.mergePatch("/pod", {}, { dryRun: "All" });',
@@ -27,18 +27,18 @@ const DO_NOT_COMPILE = [
   'void access.kube.mergePatch("/pod", {}, {});',
 ];
 const DO_NOT_LINT = [
-  'export { podAgent } from "../cluster/podSocket";',
-  'export * as all from "../cluster/podSocket";',
-  'export { openBaoAt } from "../openbao/openBaoClient";',
-  'export { serverClient } from "../access/serverClients";',
+  'export { podAgent } from "../cluster/podSocket.ts";',
+  'export * as all from "../cluster/podSocket.ts";',
+  'export { openBaoAt } from "../openbao/openBaoClient.ts";',
+  'export { serverClient } from "../access/serverClients.ts";',
   'export { request } from "node:https";',
-  'export { kubeClient } from "../cluster/kubeClient";',
-  'export { uncheckedWriter } from "../access/uncheckedWriter";',
+  'export { kubeClient } from "../cluster/kubeClient.ts";',
+  'export { uncheckedWriter } from "../access/uncheckedWriter.ts";',
   'export { CoreV1Api } from "@kubernetes/client-node";',
   "export const writer = access.kube as KubeClient;",
-  'export { reveal } from "../openbao/keys/concealed";',
-  'export { replacePod } from "../server/podControl";',
-  'export { runJob } from "../jobs/nodeJob";',
+  'export { reveal } from "../openbao/keys/concealed.ts";',
+  'export { replacePod } from "../server/podControl.ts";',
+  'export { runJob } from "../jobs/nodeJob.ts";',
   'void ctx.kube.replace("/pod", {});',
   "export const { remove } = ctx.kube;",
 ];
@@ -59,7 +59,7 @@ describe("a new command that sends a key to an unverified pod, or writes without
   it("is rejected by the linter", async () => {
     const allowed = [
       START[2]!,
-      'export { runOnCluster } from "./commandContext";',
+      'export { runOnCluster } from "./commandContext.ts";',
       'void "a".replace("a", "b");',
     ];
     assert.deepEqual(await restrictedLines("cli/main.ts", [...allowed, ...DO_NOT_LINT]), DO_NOT_LINT);
@@ -69,7 +69,7 @@ describe("a new command that sends a key to an unverified pod, or writes without
 describe("a source file of the core", () => {
   it("is rejected by the linter if it imports the gate, the command line or a specific delivery", async () => {
     const lines = ["release/deliveryOf", "gate/gate", "cli/terminal", "release/flux/fluxApply"].map(
-      (path) => `export * from "../${path}";`,
+      (path) => `export * from "../${path}.ts";`,
     );
     assert.deepEqual(await restrictedLines("server/podControl.ts", lines), lines.slice(1));
   });
@@ -78,7 +78,7 @@ describe("a source file of the core", () => {
 describe("a step's input", () => {
   it("is rejected by the linter if it is passed to a function with an optional field that the step has not declared", async () => {
     const lines = [
-      'declare const ctx: import("../run/step").StepContext<"git">;',
+      'declare const ctx: import("../run/step.ts").StepContext<"git">;',
       "declare function read(from: { release: string; git?: object; strict?: boolean }): void;",
       "declare function readIn(from: { input: { release: string; strict?: boolean } }): void;",
       "read({ ...ctx.input, strict: true });",

@@ -1,6 +1,6 @@
 // Makes sure that only components/chart spells the chart's values, so that a renamed value changes one file.
 import assert from "node:assert/strict";
-import { filesIn, mentionsInCode } from "../contract/valueRemedies/advice";
+import { filesIn, mentionsInCode } from "../contract/valueRemedies/advice.ts";
 
 /** The values of the two modes in any form: dotted, as a list of keys, as an object, as YAML or as properties. */
 const MODE_VALUE =

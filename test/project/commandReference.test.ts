@@ -1,10 +1,10 @@
 // manual.test.ts checks that docs/commands.md is current. This file compares the page with the argument parsers.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { COMMANDS } from "../../components/cli/main";
-import { COMMANDS_PAGE } from "../../docs/generate/commandsDoc";
-import { fileOf } from "../../docs/generate/markdown";
-import { FLAGS } from "../../rehearsal/options/parseOptions";
+import { COMMANDS } from "../../components/cli/main.ts";
+import { COMMANDS_PAGE } from "../../docs/generate/commandsDoc.ts";
+import { fileOf } from "../../docs/generate/markdown.ts";
+import { FLAGS } from "../../rehearsal/options/parseOptions.ts";
 
 /** rehearse.ts takes --check out of the arguments before it parses the other options. */
 const REHEARSE = { options: { ...FLAGS, check: {} } };

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { parseConfig, plainConfig } from "../../config";
-import { configSchema, PROJECT } from "../../components/config/configSchema";
+import { parseConfig, plainConfig } from "../../config.ts";
+import { configSchema, PROJECT } from "../../components/config/configSchema.ts";
 
 function project(name: string): string {
-  return readFileSync(join(__dirname, "../..", name), "utf8");
+  return readFileSync(join(import.meta.dirname, "../..", name), "utf8");
 }
 
 const { config: declared } = parse(project("Pulumi.yaml")) as {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { DELIVERIES } from "../../components/config/deliveryConfig";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { DELIVERIES } from "../../components/config/deliveryConfig.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 const COMPONENTS = join(PROJECT_ROOT, "components");
 const NAME = `"(?:${DELIVERIES.join("|")})"`;

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { join } from "node:path";
 import { preProcessFile } from "typescript";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { pinnedVersions } from "../../package/build/pins";
-import { PROGRAM_PACKAGES } from "../../components/run/evidence/programDigest";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { pinnedVersions } from "../../package/build/pins.ts";
+import { PROGRAM_PACKAGES } from "../../components/run/evidence/programDigest.ts";
 
 const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
 const { name, dependencies, devDependencies } = JSON.parse(read("package.json")) as {
@@ -41,10 +41,10 @@ describe("the dependencies in package.json", () => {
     );
   });
 
-  it("count for the program's digest if, and only if, the program imports them", () => {
+  it("count for the program's digest if, and only if, the program imports them or is built with them", () => {
     const files = ["program.cjs", "index.ts", "config.ts", ...sourcesIn("components", true)];
     const imported = new Set(files.flatMap(packagesOf).filter((imported) => imported !== name));
-    assert.deepEqual(PROGRAM_PACKAGES, [...imported].sort());
+    assert.deepEqual(PROGRAM_PACKAGES, [...imported, "esbuild"].sort());
   });
 
   it("each have an exact version", () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { checks } from "../../components/gate/checks/checks";
-import { CODES } from "../../docs/generate/codes";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { planSteps } from "../../components/run/plan";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
+import { checks } from "../../components/gate/checks/checks.ts";
+import { CODES } from "../../docs/generate/codes.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { planSteps } from "../../components/run/plan.ts";
 
 /** The highest number of each kind of code. A number is never used again. */
 const LAST = { I: 55, F: 121, H: 7 } as const;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 const COMMANDS = {
   rehearse: "rehearsal/rehearse.ts",
@@ -22,7 +22,7 @@ describe("--help", () => {
 
   for (const [name, script] of Object.entries(COMMANDS))
     it(`of npm run ${name} prints the usage, and exits with 0`, () => {
-      const words = ["--require", "./test/support/loadTypeScript.cjs", script, "--help"];
+      const words = [script, "--help"];
       const { status, stdout, stderr } = spawnSync(process.execPath, words, {
         cwd: PROJECT_ROOT,
         encoding: "utf8",

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path/posix";
 import ts from "typescript";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 /** The functions that take or return the text of a key or token. */
 const TEXT_FUNCTIONS = [
@@ -45,7 +45,7 @@ const KEY_ENDPOINT =
 const SECRETS_PATH = /^Secret$|(?<!\/run)(^|\/)secrets(\/|$)/;
 /** The modules whose exports take or return a release's record or manifest. */
 const HELM_RECORD_MODULE =
-  /\/(record\/(helmRecord|appliedByHelm|manifestObjects|manifestParts)|helm\/helmUpgrade)$/;
+  /\/(record\/(helmRecord|appliedByHelm|manifestObjects|manifestParts)|helm\/helmUpgrade)\.ts$/;
 const KEY_PATHS = ["keyFile", "tokenFile", "keepKeyIn"];
 
 /** The files that address Secrets, or open files and know the path of a key file, and why they get no key. */
@@ -84,7 +84,7 @@ function listedUnder(heading: string): string[] {
 }
 
 function filesThatImport(name: string, module: string): string[] {
-  const pattern = new RegExp(`import \\{[^}]*\\b${name}\\b[^}]*\\} from "[^"]*/${module}"`);
+  const pattern = new RegExp(`import \\{[^}]*\\b${name}\\b[^}]*\\} from "[^"]*/${module}\\.ts"`);
   return filesIn("components")
     .filter((file) => file.endsWith(".ts") && pattern.test(read(file)))
     .map(shortName)

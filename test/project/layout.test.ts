@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path/posix";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 /** The layers of the two trees. An entry may import from the lines below it, but not from its own line. */
 const LAYERS = {
@@ -52,9 +52,7 @@ function filesIn(folder: string): string[] {
 /** Returns the files that a file imports, including imports of types. */
 function importsOf(file: string): string[] {
   const found = read(file).matchAll(/(?:\bfrom|\bimport\(?|\brequire\() ?"(\.[^"]+)"/g);
-  return [...found]
-    .map(([, path]) => join(dirname(file), path!))
-    .map((target) => (files.includes(target) ? target : `${target}.ts`));
+  return [...found].map(([, path]) => join(dirname(file), path!));
 }
 
 function importsWhere(isWrong: (file: string, target: string) => boolean): string[] {

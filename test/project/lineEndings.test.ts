@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { tempFolder } from "../support/tempFolder";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 describe("a clone with core.autocrlf=true", () => {
   it("has LF line endings in the shell scripts, the executable and the chart", () => {

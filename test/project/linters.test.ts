@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { needs } from "../support/needs";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { needs } from "../support/needs.ts";
 
 function findFiles(folders: readonly string[], ending: string): string[] {
   return folders.flatMap((folder) =>

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { fileOf, textOf } from "../../docs/generate/markdown";
-import { PAGES } from "../../docs/generate/pages";
-import { deadLinks } from "../support/checkout/deadLinks";
-import { tempFolder } from "../support/tempFolder";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { fileOf, textOf } from "../../docs/generate/markdown.ts";
+import { PAGES } from "../../docs/generate/pages.ts";
+import { deadLinks } from "../support/checkout/deadLinks.ts";
+import { tempFolder } from "../support/tempFolder.ts";
 
 describe("the manual", () => {
   it("has every page and anchor that a message or another page names", () => {

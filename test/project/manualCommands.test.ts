@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { parseRollbackArguments } from "../../components/cli/rollback/rollbackCommand";
-import { parseStageArguments } from "../../components/cli/stage/stageArguments";
-import { knownKeys } from "../../components/config/configPath";
-import { configSchema, PROJECT } from "../../components/config/configSchema";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { USAGE as REHEARSE_USAGE } from "../../rehearsal/options/usage";
+import { parseRollbackArguments } from "../../components/cli/rollback/rollbackCommand.ts";
+import { parseStageArguments } from "../../components/cli/stage/stageArguments.ts";
+import { knownKeys } from "../../components/config/configPath.ts";
+import { configSchema, PROJECT } from "../../components/config/configSchema.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { USAGE as REHEARSE_USAGE } from "../../rehearsal/options/usage.ts";
 
 const read = (file: string) => readFileSync(join(PROJECT_ROOT, file), "utf8");
 const { name, bin, scripts, files } = JSON.parse(read("package.json")) as {

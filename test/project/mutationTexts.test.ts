@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { MUTATIONS } from "../mutations/mutations";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { MUTATIONS } from "../mutations/mutations.ts";
 
 /**
  * `npm run controls` takes minutes. This test shows at once if the code or the test of a mutation has moved.

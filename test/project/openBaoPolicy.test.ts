@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { TOKEN_PATHS } from "../../components/gate/read/server/readOpenBao";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { TOKEN_PATHS } from "../../components/gate/read/server/readOpenBao.ts";
 
 /** The rules of docs/openbao-policy.hcl: capabilities by path. */
 const RULES = new Map(

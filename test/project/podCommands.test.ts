@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 function filesIn(folder: string, ending: RegExp): string[] {
   return readdirSync(join(PROJECT_ROOT, folder), { recursive: true, encoding: "utf8" })

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { renderSvg } from "../../docs/generate/recording/animatedSvg";
-import { replay } from "../../docs/generate/recording/frames";
-import { hideFolder, readChunks, type Chunk } from "../../docs/generate/recording/scriptLog";
+import { renderSvg } from "../../docs/generate/recording/animatedSvg.ts";
+import { replay } from "../../docs/generate/recording/frames.ts";
+import { hideFolder, readChunks, type Chunk } from "../../docs/generate/recording/scriptLog.ts";
 
 const HEADER = 'Script started on 2026-01-01 00:00:00+00:00 [COLUMNS="80" LINES="30"]\n';
 const OUTPUT = Buffer.from(`${HEADER}one two\nScript done\n`);

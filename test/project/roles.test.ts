@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod.ts";
 import {
   CLUSTER_READS,
   DRY_RUN_PERMISSIONS,
   NAMESPACE_READS,
   SPARED_READS,
-} from "../../docs/generate/gateReads";
-import { permissionName, type KubePermission } from "../../components/cluster/permission";
-import { ROLE_DOCS, roleDoc } from "../../docs/generate/roleDoc";
-import { fluxFacts } from "../../components/release/flux/fluxFacts";
-import { rolesFor, rulesOf } from "../../docs/generate/roles";
-import { readClusterState } from "../../components/gate/read/clusterState";
-import { findServers } from "../../components/gate/read/server/findServers";
-import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
-import { MONITORING } from "../support/fixtures/monitors";
-import { BASE, overlayRepository } from "../support/fixtures/overlayRepository";
-import { recordingPermissions, type Place } from "../support/gate/usedPermissions";
+} from "../../docs/generate/gateReads.ts";
+import { permissionName, type KubePermission } from "../../components/cluster/permission.ts";
+import { ROLE_DOCS, roleDoc } from "../../docs/generate/roleDoc.ts";
+import { fluxFacts } from "../../components/release/flux/fluxFacts.ts";
+import { rolesFor, rulesOf } from "../../docs/generate/roles.ts";
+import { readClusterState } from "../../components/gate/read/clusterState.ts";
+import { findServers } from "../../components/gate/read/server/findServers.ts";
+import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture.ts";
+import { MONITORING } from "../support/fixtures/monitors.ts";
+import { BASE, overlayRepository } from "../support/fixtures/overlayRepository.ts";
+import { recordingPermissions, type Place } from "../support/gate/usedPermissions.ts";
 
 const CONFIG = {
   namespace: "openbao",
@@ -81,7 +81,7 @@ describe("the Roles in docs/ (F59)", () => {
   it("are up to date with the permissions that the code declares", () => {
     for (const { file, delivery } of ROLE_DOCS) {
       const text = readFileSync(file, "utf8");
-      assert.equal(text, roleDoc(delivery), "run: node --import tsx docs/generate/roleDoc.ts");
+      assert.equal(text, roleDoc(delivery), "run: node docs/generate/roleDoc.ts");
     }
   });
 

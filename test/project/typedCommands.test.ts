@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 
 /** Strings that look like a command but are not advice to the user, by their file. */
 const NO_ADVICE: Readonly<Record<string, RegExp>> = {

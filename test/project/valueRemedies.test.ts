@@ -1,9 +1,9 @@
 // Makes sure that test/contract/valueRemedies.test.ts renders every remedy that changes Helm values.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { filesIn, findMentions, type Mention } from "../contract/valueRemedies/advice";
-import { CHANGES } from "../contract/valueRemedies/changes";
-import { PRINTED } from "../contract/valueRemedies/printed";
+import { filesIn, findMentions, type Mention } from "../contract/valueRemedies/advice.ts";
+import { CHANGES } from "../contract/valueRemedies/changes.ts";
+import { PRINTED } from "../contract/valueRemedies/printed.ts";
 
 /** Sentences that edit what the user has already written, which keeps the rest of the value. */
 const EDITS_IN_PLACE =

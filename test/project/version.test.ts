@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { tempFolder } from "../support/tempFolder";
-import { lastRelease, releaseDigest } from "../upgrades/releaseDigest";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { lastRelease, releaseDigest } from "../upgrades/releaseDigest.ts";
 
 const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
 const { version } = JSON.parse(read("package.json")) as { version: string };

@@ -9,7 +9,7 @@ export function afterTests(undo: () => void): void {
   pending.push(undo);
 }
 
-/** Mocha's root hook, set in loadTypeScript.cjs. It also runs at exit, because a dry run calls no hooks. */
+/** Mocha's root hook, set in rootHooks.ts. It also runs at exit, because a dry run calls no hooks. */
 export function cleanUp(): void {
   for (const undo of pending.splice(0).reverse()) undo();
 }

@@ -1,6 +1,6 @@
 // Skips tests that need more than Node, Git and a POSIX shell, and says why. In CI, a skipped unit test fails (parts.ts).
-import { executablesOnPath } from "../../rehearsal/tools/locate";
-import { hasProc } from "../../rehearsal/tools/processTable";
+import { executablesOnPath } from "../../rehearsal/tools/locate.ts";
+import { hasProc } from "../../rehearsal/tools/processTable.ts";
 
 const CONDITIONS: Readonly<Record<string, () => boolean>> = {
   Linux: () => process.platform === "linux" && hasProc(),

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { Place } from "../../components/config/commands";
-import { remedyOf, remedyText, type Remedy } from "../../components/config/remedy";
-import { messageText } from "../../components/run/stepOutput";
-import type { AnyContext } from "../../components/run/step";
+import type { Place } from "../../components/config/commands.ts";
+import { remedyOf, remedyText, type Remedy } from "../../components/config/remedy.ts";
+import { messageText } from "../../components/run/stepOutput.ts";
+import type { AnyContext } from "../../components/run/step.ts";
 
 /** The user for whom the tests print commands. */
 export const PLACE: Place = { stack: "prod", context: "eu", namespace: "openbao", installed: false };

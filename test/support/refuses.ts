@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { Refused, type Step } from "../../components/run/step";
-import { runPhases } from "../../components/steps/runStep";
-import type { MethodName } from "../../components/config/migrationMethod";
-import type { StepFixture, Input } from "./fixtures/stepContext";
-import { printed, prints } from "./printed";
-import { AwaitedMerge } from "../../components/run/awaitedMerge";
+import { Refused, type Step } from "../../components/run/step.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import type { MethodName } from "../../components/config/migrationMethod.ts";
+import type { StepFixture, Input } from "./fixtures/stepContext.ts";
+import { printed, prints } from "./printed.ts";
+import { AwaitedMerge } from "../../components/run/awaitedMerge.ts";
 
 /** The error that the work ends with. Fails if it succeeds. */
 export async function rejection(work: Promise<unknown>): Promise<Error> {

@@ -1,4 +1,5 @@
 import timers from "node:timers/promises";
+import { syncBuiltinESMExports } from "node:module";
 
 interface Timer {
   dueAt: number;
@@ -93,6 +94,7 @@ function install(startDate = Date.now()): () => void {
     }),
   });
   Object.assign(timers, { setTimeout: delay });
+  syncBuiltinESMExports();
   performance.now = () => startedAt + elapsed;
 
   return () => {
@@ -100,6 +102,7 @@ function install(startDate = Date.now()): () => void {
     pending.clear();
     Object.assign(globalThis, real);
     Object.assign(timers, { setTimeout: realDelay });
+    syncBuiltinESMExports();
     Reflect.deleteProperty(performance, "now");
   };
 }

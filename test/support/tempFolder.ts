@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterTests } from "./cleanUp";
+import { afterTests } from "./cleanUp.ts";
 
 /** A new, empty folder, which is removed when the tests end. */
 export function tempFolder(name: string): string {

@@ -3,20 +3,20 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { nameOf } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import { PROJECT } from "../../components/config/configSchema";
-import { sealStatusIfUp } from "../../components/openbao/openBaoStatus";
-import { volumeFolder } from "../../rehearsal/cluster/claimVolume";
-import { serverLog, withServer } from "../../rehearsal/cluster/servers";
-import { dataClaim, PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { listIfKnown } from "../../rehearsal/objects/requests";
-import { readSourceRootToken } from "../../rehearsal/source/tokens";
-import type { Point, RecordedPoint, RecordedServer, StackResource } from "./record";
-import type { ReleasedMigration } from "./releasedMigration";
-import { readVolume } from "./volumeFiles";
+import { nameOf } from "../../components/cluster/fields.ts";
+import type { KubeClient } from "../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import { PROJECT } from "../../components/config/configSchema.ts";
+import { sealStatusIfUp } from "../../components/openbao/openBaoStatus.ts";
+import { volumeFolder } from "../../rehearsal/cluster/claimVolume.ts";
+import { serverLog, withServer } from "../../rehearsal/cluster/servers.ts";
+import { dataClaim, PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces.ts";
+import { listIfKnown } from "../../rehearsal/objects/requests.ts";
+import { readSourceRootToken } from "../../rehearsal/source/tokens.ts";
+import type { Point, RecordedPoint, RecordedServer, StackResource } from "./record.ts";
+import type { ReleasedMigration } from "./releasedMigration.ts";
+import { readVolume } from "./volumeFiles.ts";
 
 const IN_NAMESPACE = {
   "/api/v1": "configmaps secrets pods services persistentvolumeclaims serviceaccounts",

@@ -1,16 +1,16 @@
 // npm run record -- COMMIT [POINT...]: lets a release migrate a throw-away server, and records what it leaves.
 import { homedir, hostname } from "node:os";
-import { removeIfExists } from "../../components/cluster/kubeClient";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { PODS } from "../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { cacheDir } from "../../rehearsal/tools/cache";
-import { runCommand } from "../../rehearsal/tools/runCommand";
-import { ensureTools } from "../../rehearsal/tools/tools";
-import { untilReady } from "../support/onCluster/podReady";
-import { capture } from "./capture";
-import { POINTS, RUN_FOLDER, writeRecord, type Point, type RecordedPoint } from "./record";
-import { ReleasedMigration } from "./releasedMigration";
+import { removeIfExists } from "../../components/cluster/kubeClient.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { PODS } from "../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces.ts";
+import { cacheDir } from "../../rehearsal/tools/cache.ts";
+import { runCommand } from "../../rehearsal/tools/runCommand.ts";
+import { ensureTools } from "../../rehearsal/tools/tools.ts";
+import { untilReady } from "../support/onCluster/podReady.ts";
+import { capture } from "./capture.ts";
+import { POINTS, RUN_FOLDER, writeRecord, type Point, type RecordedPoint } from "./record.ts";
+import { ReleasedMigration } from "./releasedMigration.ts";
 
 const ALL_POINTS = Object.keys(POINTS) as Point[];
 const USAGE = `npm run record -- COMMIT [POINT...], with any of the points ${ALL_POINTS.join(", ")} (default: all)`;

@@ -3,11 +3,11 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import type { KubeObject } from "../../components/cluster/kubeObject";
-import type { Stage } from "../../components/config/configSchema";
-import type { OpenBaoReply } from "../../components/openbao/openBaoClient";
+import type { KubeObject } from "../../components/cluster/kubeObject.ts";
+import type { Stage } from "../../components/config/configSchema.ts";
+import type { OpenBaoReply } from "../../components/openbao/openBaoClient.ts";
 
-const FOLDER = join(__dirname, "records");
+const FOLDER = join(import.meta.dirname, "records");
 const ENDING = ".json.br";
 
 /** The points of a migration, in order. A point with a failpoint lies within its stage, and any other at its end. */

@@ -2,21 +2,21 @@
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { textAt } from "../../components/cluster/fields";
-import { Journal } from "../../components/cluster/journal";
-import { configKey } from "../../components/config/configSchema";
-import type { ClusterAccess } from "../../components/gate/read/clusterState";
-import { readKeys, readToken } from "../../components/openbao/keys/keySource";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
-import type { AnyContext } from "../../components/run/step";
-import { checkoutIn } from "../../rehearsal/source/platformCheckout";
-import { isolatedGitEnv } from "../../rehearsal/tools/isolatedGit";
-import { FakeKube } from "../support/fakes/fakeKube";
-import { FakeOpenBao, fakeServer, intercepted } from "../support/fakes/fakeOpenBao";
-import { NS, SECRET } from "../support/fixtures/gateFixture";
-import { PLACE } from "../support/printed";
-import { tempFolder } from "../support/tempFolder";
-import { RUN_FOLDER, type RecordedPoint } from "./record";
+import { textAt } from "../../components/cluster/fields.ts";
+import { Journal } from "../../components/cluster/journal.ts";
+import { configKey } from "../../components/config/configSchema.ts";
+import type { ClusterAccess } from "../../components/gate/read/clusterState.ts";
+import { readKeys, readToken } from "../../components/openbao/keys/keySource.ts";
+import type { OpenBao } from "../../components/openbao/openBaoClient.ts";
+import type { AnyContext } from "../../components/run/step.ts";
+import { checkoutIn } from "../../rehearsal/source/platformCheckout.ts";
+import { isolatedGitEnv } from "../../rehearsal/tools/isolatedGit.ts";
+import { FakeKube } from "../support/fakes/fakeKube.ts";
+import { FakeOpenBao, fakeServer, intercepted } from "../support/fakes/fakeOpenBao.ts";
+import { NS, SECRET } from "../support/fixtures/gateFixture.ts";
+import { PLACE } from "../support/printed.ts";
+import { tempFolder } from "../support/tempFolder.ts";
+import { RUN_FOLDER, type RecordedPoint } from "./record.ts";
 
 /** The user continues after the Lease of a killed run has expired. */
 const LATER_MS = 600_000;

@@ -2,16 +2,16 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { programVersion } from "../../components/config/programVersion";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { digestOfProgram } from "../../components/run/evidence/programDigest";
+import { programVersion } from "../../components/config/programVersion.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { digestOfProgram } from "../../components/run/evidence/programDigest.ts";
 
 interface Release {
   readonly version: string;
   readonly digest: string;
 }
 
-const FILE = join(__dirname, "lastRelease.json");
+const FILE = join(import.meta.dirname, "lastRelease.json");
 
 /** These files have the config's defaults and the libraries' versions. The stack files are left out, because users edit them. */
 const ROOT_FILES = ["Pulumi.yaml", "package.json", "package-lock.json"];
@@ -34,7 +34,7 @@ export function releaseDigest(root: string): string {
   return hash.digest("hex");
 }
 
-if (require.main === module) {
+if (import.meta.main) {
   const release: Release = { version: programVersion(), digest: releaseDigest(PROJECT_ROOT) };
   writeFileSync(FILE, `${JSON.stringify(release, undefined, 2)}\n`);
 }

@@ -3,28 +3,28 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { FAILPOINT } from "../../components/cluster/failpoint";
-import { currentEntries, readJournal } from "../../components/cluster/journal";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { PulumiStack, type PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
-import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
-import { installSource, removeSource } from "../../rehearsal/source/install";
-import { checkoutIn, makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
+import { FAILPOINT } from "../../components/cluster/failpoint.ts";
+import { currentEntries, readJournal } from "../../components/cluster/journal.ts";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient.ts";
+import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
+import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster.ts";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces.ts";
+import { PulumiStack, type PulumiRun } from "../../rehearsal/pulumi/pulumiStack.ts";
+import { stackConfig } from "../../rehearsal/scenarios/stackConfig.ts";
+import { installSource, removeSource } from "../../rehearsal/source/install.ts";
+import { checkoutIn, makePlatformCheckout } from "../../rehearsal/source/platformCheckout.ts";
 import {
   HELM_RELEASE_FILE,
   RAFT_POLICY_FILE,
   REPLICA_FLOOR_FILE,
   VARIABLES_FILE,
-} from "../../rehearsal/source/platformFiles";
-import { installCrds } from "../../rehearsal/standins/crds/installCrds";
-import { startHelmController } from "../../rehearsal/standins/helmController/start";
-import { cacheDir } from "../../rehearsal/tools/cache";
-import { linkKubernetesPlugin } from "../../rehearsal/tools/pluginHome";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { CONTENT, POINTS, type Point } from "./record";
+} from "../../rehearsal/source/platformFiles.ts";
+import { installCrds } from "../../rehearsal/standins/crds/installCrds.ts";
+import { startHelmController } from "../../rehearsal/standins/helmController/start.ts";
+import { cacheDir } from "../../rehearsal/tools/cache.ts";
+import { linkKubernetesPlugin } from "../../rehearsal/tools/pluginHome.ts";
+import { toolPath } from "../../rehearsal/tools/tools.ts";
+import { CONTENT, POINTS, type Point } from "./record.ts";
 
 export function passed(run: PulumiRun): PulumiRun {
   assert.equal(run.code, 0, run.output.slice(-4000));

@@ -1,18 +1,18 @@
 // Gives today's program what each release has left: the real gate, the real resources, and each step's real decision
 // whether it has work. Kubernetes and OpenBao are fakes with the recorded state, and no Job runs.
 import assert from "node:assert/strict";
-import { at, textAt } from "../../components/cluster/fields";
-import { isEntryOf } from "../../components/cluster/journal";
-import { MIGRATION_STAGES, PROJECT } from "../../components/config/configSchema";
-import { readStepInput } from "../../components/run/stepInput";
-import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
-import { loadStep } from "../../components/steps/loadStep";
-import { runPhases } from "../../components/steps/runStep";
-import { withIsolatedGit } from "../../rehearsal/tools/isolatedGit";
-import { previewProgram } from "../support/program/previewError";
-import type { Recorded } from "../support/program/recordResources";
-import { looksAgain, POINTS, readRecord, recordedCommits, type Point, type RecordedPoint } from "./record";
-import { RecordedCluster } from "./recordedCluster";
+import { at, textAt } from "../../components/cluster/fields.ts";
+import { isEntryOf } from "../../components/cluster/journal.ts";
+import { MIGRATION_STAGES, PROJECT } from "../../components/config/configSchema.ts";
+import { readStepInput } from "../../components/run/stepInput.ts";
+import { SERVICE_VALUES } from "../../components/release/values/serviceValues.ts";
+import { loadStep } from "../../components/steps/loadStep.ts";
+import { runPhases } from "../../components/steps/runStep.ts";
+import { withIsolatedGit } from "../../rehearsal/tools/isolatedGit.ts";
+import { previewProgram } from "../support/program/previewError.ts";
+import type { Recorded } from "../support/program/recordResources.ts";
+import { looksAgain, POINTS, readRecord, recordedCommits, type Point, type RecordedPoint } from "./record.ts";
+import { RecordedCluster } from "./recordedCluster.ts";
 
 /**
  * The steps that have work at each point, if any do: those that the release did not have, before the step in which it

@@ -1,7 +1,7 @@
 // Turns the files of a data volume into a part of a record, and back.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import type { RecordedFile, RecordedPoint } from "./record";
+import type { RecordedFile, RecordedPoint } from "./record.ts";
 
 /** A multiple of three, so that the base64 of a file is the same in each point. */
 const BLOCK_BYTES = 4095;

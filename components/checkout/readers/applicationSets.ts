@@ -1,9 +1,9 @@
 // Generates the Applications of an ApplicationSet, as far as the repository shows them.
 import { posix } from "node:path";
-import { at, isMap, labelsAt, nameOf, textAt } from "../../cluster/fields";
-import { applicationOf, type Applier, type Context } from "./appliers";
-import { itemsAt } from "./kustomizations";
-import { addTo, folderOf, globMatcher, hasPlaceholder, joinPath } from "./paths";
+import { at, isMap, labelsAt, nameOf, textAt } from "../../cluster/fields.ts";
+import { applicationOf, type Applier, type Context } from "./appliers.ts";
+import { itemsAt } from "./kustomizations.ts";
+import { addTo, folderOf, globMatcher, hasPlaceholder, joinPath } from "./paths.ts";
 
 const MAX_APPLICATIONS = 20_000;
 /** Argo CD allows a matrix within a matrix, and nothing deeper. */

@@ -1,10 +1,10 @@
 // An applier is an object that makes a controller read this repository: a Flux Kustomization, a HelmRelease, or
 // an Argo CD Application. This file finds out what each one reads, and where it installs the result.
-import { at, labelsAt, nameOf, textAt } from "../../cluster/fields";
-import type { CommitTree } from "./commitTree";
-import { affixesOf, itemsAt } from "./kustomizations";
-import { hasPlaceholder, joinPath } from "./paths";
-import { sourcesOf, type Repositories } from "./repositories";
+import { at, labelsAt, nameOf, textAt } from "../../cluster/fields.ts";
+import type { CommitTree } from "./commitTree.ts";
+import { affixesOf, itemsAt } from "./kustomizations.ts";
+import { hasPlaceholder, joinPath } from "./paths.ts";
+import { sourcesOf, type Repositories } from "./repositories.ts";
 
 const RENAME = /targetNamespace|releaseName|\/metadata\/name/;
 const IN_CLUSTER = /^(in-cluster|https:\/\/kubernetes\.default(\.svc(\.cluster\.local)?)?(:443)?\/?)$/;

@@ -1,9 +1,9 @@
 // Tells which clusters an applier or overlay belongs to. A cluster is known by its root: a live object, a
 // destination, or the manifest or overlay that nothing else in the repository applies.
-import type { Applier } from "./appliers";
-import type { ApplierNode, Graph, Node } from "./graph";
-import { addTo, reachable } from "./paths";
-import { routesTo, type Route } from "./routes";
+import type { Applier } from "./appliers.ts";
+import type { ApplierNode, Graph, Node } from "./graph.ts";
+import { addTo, reachable } from "./paths.ts";
+import { routesTo, type Route } from "./routes.ts";
 
 /** The cluster that has the live objects. */
 export const LOCAL = "local";

@@ -1,9 +1,9 @@
 // The files of one commit, read from Git's objects without a working tree and without the network.
 import { loadAll } from "js-yaml";
-import { refusal, type LandRefusal } from "../../run/landRefusal";
-import { clean } from "../../text/text";
-import { gitErrorText, gitOffline, splitBlobs } from "../git";
-import { addTo, folderOf, globMatcher, joinPath, reachable } from "./paths";
+import { refusal, type LandRefusal } from "../../run/landRefusal.ts";
+import { clean } from "../../text/text.ts";
+import { gitErrorText, gitOffline, splitBlobs } from "../git.ts";
+import { addTo, folderOf, globMatcher, joinPath, reachable } from "./paths.ts";
 
 export const MAX_FILES = 500_000;
 export const MANIFEST_NAME = /\.(ya?ml|json)$/;

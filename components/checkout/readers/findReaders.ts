@@ -1,16 +1,16 @@
 // Finds out which other clusters or installations read the files that stage land commits to.
 import { posix } from "node:path";
-import { clean } from "../../text/text";
-import { Clusters } from "./clusters";
-import { CommitTree } from "./commitTree";
-import { Graph, type Node } from "./graph";
-import { installationsOf, type Installations, type Reading, type Search } from "./installations";
-import { reachable } from "./paths";
-import { nodesOf } from "./routes";
-import { hasWideTarget } from "../patchListing";
-import type { PatchEntry } from "./kustomizations";
-import { openLayout } from "./openLayout";
-import { unreadManifests } from "./unreadManifests";
+import { clean } from "../../text/text.ts";
+import { Clusters } from "./clusters.ts";
+import { CommitTree } from "./commitTree.ts";
+import { Graph, type Node } from "./graph.ts";
+import { installationsOf, type Installations, type Reading, type Search } from "./installations.ts";
+import { reachable } from "./paths.ts";
+import { nodesOf } from "./routes.ts";
+import { hasWideTarget } from "../patchListing.ts";
+import type { PatchEntry } from "./kustomizations.ts";
+import { openLayout } from "./openLayout.ts";
+import { unreadManifests } from "./unreadManifests.ts";
 
 /** What this cluster's own objects show. */
 export interface ThisCluster {

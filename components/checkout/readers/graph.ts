@@ -1,11 +1,11 @@
 // Builds the graph of what reads what, from a commit and this cluster's live objects.
-import { at } from "../../cluster/fields";
-import { applicationsOf } from "./applicationSets";
-import { applierOf, type Applier, type Target } from "./appliers";
-import { MANIFEST_NAME, type CommitTree } from "./commitTree";
-import { itemsAt, readKustomizations, type Kustomization } from "./kustomizations";
-import { globMatcher, hasPlaceholder, joinPath } from "./paths";
-import { Repositories } from "./repositories";
+import { at } from "../../cluster/fields.ts";
+import { applicationsOf } from "./applicationSets.ts";
+import { applierOf, type Applier, type Target } from "./appliers.ts";
+import { MANIFEST_NAME, type CommitTree } from "./commitTree.ts";
+import { itemsAt, readKustomizations, type Kustomization } from "./kustomizations.ts";
+import { globMatcher, hasPlaceholder, joinPath } from "./paths.ts";
+import { Repositories } from "./repositories.ts";
 
 const WORDS = ["kustomize.toolkit.fluxcd.io/", "argoproj.io/v1", "GitRepository", "OCIRepository"];
 const KINDS = /kind["']?: *["']?(Kustomization|Application|ApplicationSet|GitRepository|OCIRepository)\b/;

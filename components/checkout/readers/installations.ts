@@ -1,9 +1,9 @@
 // Groups the routes to a file into installations, and tells which of them is the one that is being migrated.
-import { textAt } from "../../cluster/fields";
-import { LOCAL, type Cluster, type Clusters } from "./clusters";
-import type { Graph, Node } from "./graph";
-import { addTo, areSiblingEnvironments, isAside, reachable } from "./paths";
-import { nodesOf, routesTo, type Route } from "./routes";
+import { textAt } from "../../cluster/fields.ts";
+import { LOCAL, type Cluster, type Clusters } from "./clusters.ts";
+import type { Graph, Node } from "./graph.ts";
+import { addTo, areSiblingEnvironments, isAside, reachable } from "./paths.ts";
+import { nodesOf, routesTo, type Route } from "./routes.ts";
 
 /** Matches a file with a release or the chart's values, and a file without values, which may get them. */
 const RELEASE_FILE = /kind: *["']?(HelmRelease|Application)\b|\bserver["']?:|^(\s|\{\}|---|#[^\n]*(\n|$))*$/;

@@ -1,6 +1,6 @@
 // Reads the kustomization files of a commit.
-import { at, isMap, textAt } from "../../cluster/fields";
-import type { CommitTree } from "./commitTree";
+import { at, isMap, textAt } from "../../cluster/fields.ts";
+import type { CommitTree } from "./commitTree.ts";
 
 const FILE_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 const LISTS_OF_PATHS = ["resources", "bases", "transformers", "generators", "configurations"];

@@ -1,9 +1,9 @@
 // Another cluster can apply the same files without leaving a trace in Git. This file tells when the layout allows that.
-import { clean } from "../../text/text";
-import type { Reading, Search } from "./installations";
-import type { ApplierNode } from "./graph";
-import { environmentOf } from "./paths";
-import { nodesOf, routesTo, type Route } from "./routes";
+import { clean } from "../../text/text.ts";
+import type { Reading, Search } from "./installations.ts";
+import type { ApplierNode } from "./graph.ts";
+import { environmentOf } from "./paths.ts";
+import { nodesOf, routesTo, type Route } from "./routes.ts";
 
 /**
  * Follows this cluster's live objects from the file up to their root. Returns a clause for each of them that another

@@ -1,9 +1,9 @@
 // Tells whether the source of a Flux or Argo CD object is this repository, and where its paths begin.
 import { posix } from "node:path";
-import { at, nameOf, textAt } from "../../cluster/fields";
-import type { CommitTree } from "./commitTree";
-import { itemsAt } from "./kustomizations";
-import { addTo, hasPlaceholder, isInside, joinPath } from "./paths";
+import { at, nameOf, textAt } from "../../cluster/fields.ts";
+import type { CommitTree } from "./commitTree.ts";
+import { itemsAt } from "./kustomizations.ts";
+import { addTo, hasPlaceholder, isInside, joinPath } from "./paths.ts";
 
 /** Returns the path in this repository for a path in a source, or undefined if it is not here. */
 export type Locate = (path: string) => string | undefined;

@@ -1,7 +1,7 @@
 // Follows the graph from a file up to the appliers, and to the overlays that nothing else includes.
-import type { Applier } from "./appliers";
-import type { Node } from "./graph";
-import { environmentOf, folderOf, isInBase, isInside, isOnlyBase, reachable } from "./paths";
+import type { Applier } from "./appliers.ts";
+import type { Node } from "./graph.ts";
+import { environmentOf, folderOf, isInBase, isInside, isOnlyBase, reachable } from "./paths.ts";
 
 /** Name prefixes can double the number of routes at each level of a repository. */
 const MAX_ROUTES_PER_NODE = 200;

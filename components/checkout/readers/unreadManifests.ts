@@ -1,9 +1,9 @@
 // Finds the manifests that may lead to a file, but that the search could not follow: they are not YAML, or a Helm chart
 // fills in their paths. No template is evaluated. Each expression stands for any text.
 import { posix } from "node:path";
-import { parseDocument, splitDocuments } from "./commitTree";
-import type { Graph, Node } from "./graph";
-import { folderOf, globMatcher, isAside, joinPath, reachable } from "./paths";
+import { parseDocument, splitDocuments } from "./commitTree.ts";
+import type { Graph, Node } from "./graph.ts";
+import { folderOf, globMatcher, isAside, joinPath, reachable } from "./paths.ts";
 
 const APPLIER = /^[ -]*["']?kind["']?: *["']?(?:Kustomization|Application|ApplicationSet|HelmRelease)\b/m;
 const PATH = /\bpath["']?: *([^\n,#}]*)/g;

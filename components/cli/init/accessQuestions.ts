@@ -1,11 +1,11 @@
 // Asks at a terminal for the files that give the program access to OpenBao.
-import { prose } from "../../text/prose";
-import { readTokenFile } from "../../openbao/keys/tokenFile";
-import { DIALOGUE, print, type Dialogue } from "../terminal";
-import type { Discovered } from "./discover";
-import { absolutePath } from "./project";
-import { chooseUnsealMethod, type Answers } from "./stackText";
-import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag";
+import { prose } from "../../text/prose.ts";
+import { readTokenFile } from "../../openbao/keys/tokenFile.ts";
+import { DIALOGUE, print, type Dialogue } from "../terminal.ts";
+import type { Discovered } from "./discover.ts";
+import { absolutePath } from "./project.ts";
+import { chooseUnsealMethod, type Answers } from "./stackText.ts";
+import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag.ts";
 
 /** How often the user is asked for the path of a file. */
 const TRIES = 3;

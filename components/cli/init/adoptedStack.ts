@@ -1,16 +1,16 @@
 // Renders the config file of a stack that adopts a migration.
 import { isDeepStrictEqual } from "node:util";
-import { currentEntries, isEntryOf, isForward, lastDone } from "../../cluster/journal";
-import { docsPath } from "../../config/commands";
-import { configSchema, MIGRATION_STAGES, type MigrationConfig } from "../../config/configSchema";
-import { MIGRATION_METHODS } from "../../config/migrationMethod";
-import { rollbackSchema } from "../../config/rollbackMode";
-import { isDone, isEndOf, isOfStage, phaseOf } from "../../run/phase";
-import { currentRollbackMode, isRolledBack } from "../../run/rollbackState";
-import { settingsSchema, type Settings } from "../../run/storedSettings";
-import { concessionsOf, type Concession } from "./consent";
-import type { Discovered } from "./discover";
-import type { FoundMigration } from "./findMigration";
+import { currentEntries, isEntryOf, isForward, lastDone } from "../../cluster/journal.ts";
+import { docsPath } from "../../config/commands.ts";
+import { configSchema, MIGRATION_STAGES, type MigrationConfig } from "../../config/configSchema.ts";
+import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
+import { rollbackSchema } from "../../config/rollbackMode.ts";
+import { isDone, isEndOf, isOfStage, phaseOf } from "../../run/phase.ts";
+import { currentRollbackMode, isRolledBack } from "../../run/rollbackState.ts";
+import { settingsSchema, type Settings } from "../../run/storedSettings.ts";
+import { concessionsOf, type Concession } from "./consent.ts";
+import type { Discovered } from "./discover.ts";
+import type { FoundMigration } from "./findMigration.ts";
 import {
   accessEntries,
   entry,
@@ -19,7 +19,7 @@ import {
   type OutputFiles,
   valuesFileEntry,
   type Answers,
-} from "./stackText";
+} from "./stackText.ts";
 
 /** Returns the text of Pulumi.STACK.yaml. */
 export function adoptedStackText(

@@ -1,25 +1,25 @@
 // Tells the user of `init` which migration was adopted, and what to type next.
 import { isDeepStrictEqual } from "node:util";
-import { currentEntries } from "../../cluster/journal";
-import { clean } from "../../text/text";
-import { docsPath, own } from "../../config/commands";
-import { configKey, type MigrationConfig, REHEARSAL_STACK } from "../../config/configSchema";
-import type { ClusterAccess } from "../../gate/read/clusterState";
-import { known, valueOr } from "../../gate/read/observed";
-import { isHeld } from "../../gate/read/cluster/readLease";
-import { readStatusFacts } from "../../gate/read/readStatusFacts";
-import { phaseIn } from "../../gate/derived/progress";
-import { unsealMethodIn } from "../../gate/derived/seal";
-import { placeOf, statusOf, type Target } from "../../gate/status/status";
-import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText";
-import { prose } from "../../text/prose";
-import { isDeadLocalProcess } from "../../cluster/lease";
-import { phaseOf, type PhaseName } from "../../run/phase";
-import { changedSettings } from "./adoptedStack";
-import { concessionsOf } from "./consent";
-import type { FoundMigration } from "./findMigration";
-import { at, isMap } from "../../cluster/fields";
-import { settingsSchema } from "../../run/storedSettings";
+import { currentEntries } from "../../cluster/journal.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath, own } from "../../config/commands.ts";
+import { configKey, type MigrationConfig, REHEARSAL_STACK } from "../../config/configSchema.ts";
+import type { ClusterAccess } from "../../gate/read/clusterState.ts";
+import { known, valueOr } from "../../gate/read/observed.ts";
+import { isHeld } from "../../gate/read/cluster/readLease.ts";
+import { readStatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { phaseIn } from "../../gate/derived/progress.ts";
+import { unsealMethodIn } from "../../gate/derived/seal.ts";
+import { placeOf, statusOf, type Target } from "../../gate/status/status.ts";
+import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText.ts";
+import { prose } from "../../text/prose.ts";
+import { isDeadLocalProcess } from "../../cluster/lease.ts";
+import { phaseOf, type PhaseName } from "../../run/phase.ts";
+import { changedSettings } from "./adoptedStack.ts";
+import { concessionsOf } from "./consent.ts";
+import type { FoundMigration } from "./findMigration.ts";
+import { at, isMap } from "../../cluster/fields.ts";
+import { settingsSchema } from "../../run/storedSettings.ts";
 
 const POSITIONS: Readonly<Record<PhaseName, string>> = {
   preparing: "The server still uses its old storage.",

@@ -1,16 +1,16 @@
 // Finds the file from which an Argo CD Application takes the server's Helm values. It changes nothing in the clone.
-import { readCommittedFile } from "../../checkout/changeSet";
-import { git } from "../../checkout/git";
-import { applicationEdit, valuesFileEdit } from "../../checkout/overrideEdit";
-import { isValuesGlob, matchingValuesFiles } from "../../checkout/valuesGlob";
-import { plain, yamlFile } from "../../checkout/yamlFile";
-import { at, nameOf, textAt } from "../../cluster/fields";
-import type { ValuesFile, ValuesSource } from "../../release/landing";
-import { raftLayer } from "../../release/values/raftLayer";
-import { LandRefusal } from "../../run/landRefusal";
-import { filesContaining } from "./cloneSearch";
-import { MODE_SECTIONS } from "../../chart/modes";
-import { valueIn, VALUES } from "../../chart/values";
+import { readCommittedFile } from "../../checkout/changeSet.ts";
+import { git } from "../../checkout/git.ts";
+import { applicationEdit, valuesFileEdit } from "../../checkout/overrideEdit.ts";
+import { isValuesGlob, matchingValuesFiles } from "../../checkout/valuesGlob.ts";
+import { plain, yamlFile } from "../../checkout/yamlFile.ts";
+import { at, nameOf, textAt } from "../../cluster/fields.ts";
+import type { ValuesFile, ValuesSource } from "../../release/landing.ts";
+import { raftLayer } from "../../release/values/raftLayer.ts";
+import { LandRefusal } from "../../run/landRefusal.ts";
+import { filesContaining } from "./cloneSearch.ts";
+import { MODE_SECTIONS } from "../../chart/modes.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
 
 const TRIAL_VALUES = raftLayer('storage "raft" {}\n');
 

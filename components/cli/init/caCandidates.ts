@@ -1,11 +1,11 @@
 // Finds the keys of Secrets with which the listener's certificate may be verifiable. It sees no value of a Secret.
 import type { V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { tlsSchema, type TlsConfig } from "../../config/platformConfig";
-import type { SecretNames } from "../../gate/read/server/findServers";
-import type { ListenerTls } from "../../openbao/config/serverConfig";
-import { mountedCaFile } from "../../openbao/tlsOptions";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { tlsSchema, type TlsConfig } from "../../config/platformConfig.ts";
+import type { SecretNames } from "../../gate/read/server/findServers.ts";
+import type { ListenerTls } from "../../openbao/config/serverConfig.ts";
+import { mountedCaFile } from "../../openbao/tlsOptions.ts";
 
 const CA_KEY = /(?:^|[-_.])ca(?:[-_.]|$)/;
 

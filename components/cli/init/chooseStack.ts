@@ -1,9 +1,9 @@
 // Chooses a name for the new stack that neither Pulumi's backend nor the project's folder has given to another one.
 import { existsSync } from "node:fs";
-import { prose } from "../../text/prose";
-import type { Dialogue } from "../terminal";
-import { stackFile, stackName } from "../stackFile";
-import { isUnused } from "./project";
+import { prose } from "../../text/prose.ts";
+import type { Dialogue } from "../terminal.ts";
+import { stackFile, stackName } from "../stackFile.ts";
+import { isUnused } from "./project.ts";
 
 const TRIES = 3;
 

@@ -1,4 +1,4 @@
-import { git } from "../../checkout/git";
+import { git } from "../../checkout/git.ts";
 
 /** Returns the YAML files of the clone's current commit that contain all of these texts. */
 export async function filesContaining(checkout: string, ...texts: readonly string[]): Promise<string[]> {

@@ -1,7 +1,7 @@
 // Decides which stored settings a takeover adopts only with the user's consent. Anybody who may write ConfigMaps can have
 // changed them, so a setting needs consent if it gives up a protection, or acts with the user's credentials elsewhere.
-import { snapshotSchema } from "../../config/carryConfig";
-import { settingsSchema, type Settings } from "../../run/storedSettings";
+import { snapshotSchema } from "../../config/carryConfig.ts";
+import { settingsSchema, type Settings } from "../../run/storedSettings.ts";
 
 /** A setting, or one field of it, that needs the user's consent. */
 export interface Concession {

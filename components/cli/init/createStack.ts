@@ -1,14 +1,14 @@
 // Creates the Pulumi stack for the `init` command.
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { at, listAt, textAt } from "../../cluster/fields";
-import { pulumi, stackCommandLine } from "../../config/commands";
-import { passphrasePath, usesSavedPassphrase } from "../../config/savedPassphrase";
-import { runPulumi } from "../stage/loggedPulumi";
-import { confirm } from "../terminal";
-import { chooseNewPassphrase, type InitTerminal } from "./newPassphrase";
-import { PROJECT } from "../../config/configSchema";
-import { askPulumi } from "../askPulumi";
+import { at, listAt, textAt } from "../../cluster/fields.ts";
+import { pulumi, stackCommandLine } from "../../config/commands.ts";
+import { passphrasePath, usesSavedPassphrase } from "../../config/savedPassphrase.ts";
+import { runPulumi } from "../stage/loggedPulumi.ts";
+import { confirm } from "../terminal.ts";
+import { chooseNewPassphrase, type InitTerminal } from "./newPassphrase.ts";
+import { PROJECT } from "../../config/configSchema.ts";
+import { askPulumi } from "../askPulumi.ts";
 
 export interface StackOptions {
   readonly isLoggedIn: boolean;

@@ -1,44 +1,44 @@
 // Detects the settings of an OpenBao server for the `init` command. It only reads the cluster, and keeps no
 // value of any Secret.
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
-import { configSchema, type MigrationConfig } from "../../config/configSchema";
-import type { Delivery } from "../../config/deliveryConfig";
-import type { TlsConfig } from "../../config/platformConfig";
-import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
-import { serverNameAmong } from "../../gate/diagnosis/silentServer";
-import type { ClusterAccess } from "../../gate/read/clusterState";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { configSchema, type MigrationConfig } from "../../config/configSchema.ts";
+import type { Delivery } from "../../config/deliveryConfig.ts";
+import type { TlsConfig } from "../../config/platformConfig.ts";
+import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
+import { serverNameAmong } from "../../gate/diagnosis/silentServer.ts";
+import type { ClusterAccess } from "../../gate/read/clusterState.ts";
 import {
   likelyKeySecrets,
   listSecretNames,
   type FoundServer,
   type LikelyKeySecret,
   type SecretNames,
-} from "../../gate/read/server/findServers";
-import { withLiveAccess } from "../../gate/read/liveAccess";
-import { observe, valueOr } from "../../gate/read/observed";
-import { readStatusFacts } from "../../gate/read/readStatusFacts";
-import { forwardedTls, mixedTls } from "../../openbao/config/forwardedListener";
-import { sourceStorage } from "../../openbao/config/serverConfig";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { renderedConfig } from "../../release/liveRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { helmOwnerOf } from "../../release/record/helmName";
-import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
-import { readLiveInstallation, type LiveInstallation } from "../../release/liveInstallation";
-import { numberAt, textAt } from "../../cluster/fields";
-import type { ValuesSource } from "../../release/landing";
-import { MIGRATION_METHODS } from "../../config/migrationMethod";
-import { readSettings, type Settings } from "../../run/storedSettings";
-import { readReleaseJournal } from "../../run/releaseJournal";
-import { describeNeighbours, describeOtherMigration } from "../../gate/derived/neighbours";
-import { readNeighbours } from "../../gate/read/server/readNeighbours";
-import { caCandidates } from "./caCandidates";
-import { findExternalSecrets } from "./findExternalSecrets";
-import { findMigration, type FoundMigration } from "./findMigration";
-import { readNamespaceUid } from "../../access/provenTarget";
-import { configMapName } from "../../chart/objects";
+} from "../../gate/read/server/findServers.ts";
+import { withLiveAccess } from "../../gate/read/liveAccess.ts";
+import { observe, valueOr } from "../../gate/read/observed.ts";
+import { readStatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { forwardedTls, mixedTls } from "../../openbao/config/forwardedListener.ts";
+import { sourceStorage } from "../../openbao/config/serverConfig.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { renderedConfig } from "../../release/liveRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { helmOwnerOf } from "../../release/record/helmName.ts";
+import { likelyDelivery, readDelivery } from "../../release/detectDelivery.ts";
+import { readLiveInstallation, type LiveInstallation } from "../../release/liveInstallation.ts";
+import { numberAt, textAt } from "../../cluster/fields.ts";
+import type { ValuesSource } from "../../release/landing.ts";
+import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
+import { readSettings, type Settings } from "../../run/storedSettings.ts";
+import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { describeNeighbours, describeOtherMigration } from "../../gate/derived/neighbours.ts";
+import { readNeighbours } from "../../gate/read/server/readNeighbours.ts";
+import { caCandidates } from "./caCandidates.ts";
+import { findExternalSecrets } from "./findExternalSecrets.ts";
+import { findMigration, type FoundMigration } from "./findMigration.ts";
+import { readNamespaceUid } from "../../access/provenTarget.ts";
+import { configMapName } from "../../chart/objects.ts";
 
 const READ_MS = 10_000;
 

@@ -1,17 +1,17 @@
 // Chooses the ExternalSecrets that `init` puts into the config, for stage verify to refresh.
-import { dryRun } from "../../cluster/dryRun";
-import { nameOf, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { MigrationConfig } from "../../config/configSchema";
-import { samplePermissions } from "../../gate/permissions/optionalPermissions";
-import { isAllowed } from "../../gate/read/cluster/readAccess";
-import { observe } from "../../gate/read/observed";
-import type { FoundServer } from "../../gate/read/server/findServers";
-import { API_VERSIONS, refreshPatch } from "../../steps/verify/externalSecrets";
-import { listVisible, namespaceOf, visiblePages } from "./listVisible";
-import { safelyTestedStores, storeOf, type Store } from "./safeRefresh";
-import { readAddressTest } from "./serverAddresses";
+import { dryRun } from "../../cluster/dryRun.ts";
+import { nameOf, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { samplePermissions } from "../../gate/permissions/optionalPermissions.ts";
+import { isAllowed } from "../../gate/read/cluster/readAccess.ts";
+import { observe } from "../../gate/read/observed.ts";
+import type { FoundServer } from "../../gate/read/server/findServers.ts";
+import { API_VERSIONS, refreshPatch } from "../../steps/verify/externalSecrets.ts";
+import { listVisible, namespaceOf, visiblePages } from "./listVisible.ts";
+import { safelyTestedStores, storeOf, type Store } from "./safeRefresh.ts";
+import { readAddressTest } from "./serverAddresses.ts";
 
 const MAX_SAMPLES = 3;
 const SEARCH_MS = 10_000;

@@ -1,18 +1,18 @@
 // Finds a migration that somebody else has begun, and the settings with which `init` adopts it.
-import { currentEntries, isEntryOf, isOfMigration, type JournalEntry } from "../../cluster/journal";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { STAGES } from "../../config/configSchema";
-import { MIGRATION_METHODS } from "../../config/migrationMethod";
-import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig";
-import { recordedNodeCount } from "../../run/growth";
-import { methodOfSteps, settingsOfPlan } from "../../gate/derived/journalSettings";
-import { findServers, type FoundServer } from "../../gate/read/server/findServers";
-import { pausedDelivery } from "../../release/detectDelivery";
-import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";
-import { phaseOf } from "../../run/phase";
-import { readReleaseJournal } from "../../run/releaseJournal";
-import { clean } from "../../text/text";
-import { isFollowerStep, ordinalOf } from "../../cluster/stepIds";
+import { currentEntries, isEntryOf, isOfMigration, type JournalEntry } from "../../cluster/journal.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { STAGES } from "../../config/configSchema.ts";
+import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
+import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig.ts";
+import { recordedNodeCount } from "../../run/growth.ts";
+import { methodOfSteps, settingsOfPlan } from "../../gate/derived/journalSettings.ts";
+import { findServers, type FoundServer } from "../../gate/read/server/findServers.ts";
+import { pausedDelivery } from "../../release/detectDelivery.ts";
+import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { clean } from "../../text/text.ts";
+import { isFollowerStep, ordinalOf } from "../../cluster/stepIds.ts";
 
 export interface FoundMigration {
   /** All entries of the journal, also those from before a rollback. */

@@ -1,12 +1,12 @@
 // Derives the config key `git` for a HelmRelease that a Flux Kustomization applies. It changes nothing in the clone.
-import { committedTexts } from "../../checkout/changeSet";
-import { findReaders } from "../../checkout/readers/findReaders";
-import { readReleaseDocument, type DescribedRelease } from "../../checkout/releaseDocument";
-import { at } from "../../cluster/fields";
-import type { LiveInstallation } from "../../release/liveInstallation";
-import { helmReleaseOf } from "../../release/release";
-import { LandRefusal } from "../../run/landRefusal";
-import { filesContaining } from "./cloneSearch";
+import { committedTexts } from "../../checkout/changeSet.ts";
+import { findReaders } from "../../checkout/readers/findReaders.ts";
+import { readReleaseDocument, type DescribedRelease } from "../../checkout/releaseDocument.ts";
+import { at } from "../../cluster/fields.ts";
+import type { LiveInstallation } from "../../release/liveInstallation.ts";
+import { helmReleaseOf } from "../../release/release.ts";
+import { LandRefusal } from "../../run/landRefusal.ts";
+import { filesContaining } from "./cloneSearch.ts";
 
 /**
  * Returns the committed file from which this cluster gets its HelmRelease.

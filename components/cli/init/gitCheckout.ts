@@ -1,19 +1,19 @@
 // Asks for the user's clone, and derives the config key `git` from it. It changes nothing in the clone.
 import { realpathSync } from "node:fs";
 import { sep } from "node:path";
-import { git, gitErrorText } from "../../checkout/git";
-import { valuesFileOf } from "../../checkout/landPlan";
-import { describeSharing, findSharedFiles } from "../../checkout/sharedFiles";
-import { configSchema } from "../../config/configSchema";
-import type { LiveInstallation } from "../../release/liveInstallation";
-import { prose } from "../../text/prose";
-import { clean } from "../../text/text";
-import { DIALOGUE } from "../terminal";
-import { findArgoCdFile } from "./argoCdCheckout";
-import type { GitSource } from "./discover";
-import { findHelmReleaseFile } from "./fluxCheckout";
-import { absolutePath } from "./project";
-import type { GitAnswer } from "./stackText";
+import { git, gitErrorText } from "../../checkout/git.ts";
+import { valuesFileOf } from "../../checkout/landPlan.ts";
+import { describeSharing, findSharedFiles } from "../../checkout/sharedFiles.ts";
+import { configSchema } from "../../config/configSchema.ts";
+import type { LiveInstallation } from "../../release/liveInstallation.ts";
+import { prose } from "../../text/prose.ts";
+import { clean } from "../../text/text.ts";
+import { DIALOGUE } from "../terminal.ts";
+import { findArgoCdFile } from "./argoCdCheckout.ts";
+import type { GitSource } from "./discover.ts";
+import { findHelmReleaseFile } from "./fluxCheckout.ts";
+import { absolutePath } from "./project.ts";
+import type { GitAnswer } from "./stackText.ts";
 
 const TRIES = 3;
 

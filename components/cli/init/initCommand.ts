@@ -1,51 +1,51 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { amount, clean } from "../../text/text";
+import { amount, clean } from "../../text/text.ts";
 import {
   own,
   removeConfig,
   setConfig,
   stackCommandLine,
   type Command as UserCommand,
-} from "../../config/commands";
-import { configKey, type MigrationConfig } from "../../config/configSchema";
-import { parseConfig } from "../../config/readConfig";
-import { commandsOf } from "../../config/remedy";
-import type { Advice } from "../../gate/status/advice";
-import { refusalText } from "../../gate/diagnosis/refusedSource";
-import { findServers, type FoundServer } from "../../gate/read/server/findServers";
-import { topKey } from "../../config/readableConfig";
-import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
-import { observe } from "../../gate/read/observed";
-import { neighboursPage } from "../../gate/derived/neighbours";
-import { placeOf } from "../../gate/status/status";
-import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText";
-import { prose } from "../../text/prose";
-import { stackConfig, stackFile, stackName, stackValues } from "../stackFile";
-import { askUser, DIALOGUE, Interrupted, parseArguments, print, type Command } from "../terminal";
-import { discover, type Discovered } from "./discover";
-import { createStack, logIn, takenStacks } from "./createStack";
-import { adoptedStackText } from "./adoptedStack";
-import { adoptionLines, nextLines } from "./adoptionText";
-import type { FoundMigration } from "./findMigration";
-import { askForCheckout } from "./gitCheckout";
-import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag";
-import type { InitTerminal } from "./newPassphrase";
-import { isProject, isUnused, writeProjectFiles, PROJECT_FILES } from "./project";
-import { stackText, chooseUnsealMethod, type Answers } from "./stackText";
-import { deliveryOf } from "../../release/deliveryOf";
-import { protectProject } from "../protectProject";
+} from "../../config/commands.ts";
+import { configKey, type MigrationConfig } from "../../config/configSchema.ts";
+import { parseConfig } from "../../config/readConfig.ts";
+import { commandsOf } from "../../config/remedy.ts";
+import type { Advice } from "../../gate/status/advice.ts";
+import { refusalText } from "../../gate/diagnosis/refusedSource.ts";
+import { findServers, type FoundServer } from "../../gate/read/server/findServers.ts";
+import { topKey } from "../../config/readableConfig.ts";
+import { contextOf, withLiveAccess } from "../../gate/read/liveAccess.ts";
+import { observe } from "../../gate/read/observed.ts";
+import { neighboursPage } from "../../gate/derived/neighbours.ts";
+import { placeOf } from "../../gate/status/status.ts";
+import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText.ts";
+import { prose } from "../../text/prose.ts";
+import { stackConfig, stackFile, stackName, stackValues } from "../stackFile.ts";
+import { askUser, DIALOGUE, Interrupted, parseArguments, print, type Command } from "../terminal.ts";
+import { discover, type Discovered } from "./discover.ts";
+import { createStack, logIn, takenStacks } from "./createStack.ts";
+import { adoptedStackText } from "./adoptedStack.ts";
+import { adoptionLines, nextLines } from "./adoptionText.ts";
+import type { FoundMigration } from "./findMigration.ts";
+import { askForCheckout } from "./gitCheckout.ts";
+import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag.ts";
+import type { InitTerminal } from "./newPassphrase.ts";
+import { isProject, isUnused, writeProjectFiles, PROJECT_FILES } from "./project.ts";
+import { stackText, chooseUnsealMethod, type Answers } from "./stackText.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { protectProject } from "../protectProject.ts";
 import {
   askForKeyFile,
   askForTokenFile,
   mayHaveKeyFile,
   NO_TOKEN_FILE,
   resolveTokenFile,
-} from "./accessQuestions";
-import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack";
-import { acceptsOneNode } from "./roomQuestion";
-import { isFromVaultChart } from "../../cluster/serverContainer";
-import { SWITCH_CHART, VAULT_CHART } from "../../gate/checks/cluster/vaultChart";
+} from "./accessQuestions.ts";
+import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack.ts";
+import { acceptsOneNode } from "./roomQuestion.ts";
+import { isFromVaultChart } from "../../cluster/serverContainer.ts";
+import { SWITCH_CHART, VAULT_CHART } from "../../gate/checks/cluster/vaultChart.ts";
 
 const USAGE = `npm run init -- [options]
   (with the installed package: npx openbao-raft-migration init)

@@ -1,10 +1,10 @@
 // Validates the file of `init --key-file`, before anything is written.
-import { keyFilePath } from "../../config/keyConfig";
-import { readKeyFile } from "../../openbao/keys/keyFile";
-import { amount } from "../../text/text";
-import type { Discovered } from "./discover";
-import { chooseUnsealMethod, type Answers, type KeyFileAnswer } from "./stackText";
-import { absolutePath } from "./project";
+import { keyFilePath } from "../../config/keyConfig.ts";
+import { readKeyFile } from "../../openbao/keys/keyFile.ts";
+import { amount } from "../../text/text.ts";
+import type { Discovered } from "./discover.ts";
+import { chooseUnsealMethod, type Answers, type KeyFileAnswer } from "./stackText.ts";
+import { absolutePath } from "./project.ts";
 
 const REFUSED = "Nothing was written. --key-file:";
 const EXPECTED =

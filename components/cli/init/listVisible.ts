@@ -1,8 +1,8 @@
 // Lists objects for a search that is optional, and so must do with the permissions that the user has.
-import { at, textAt } from "../../cluster/fields";
-import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { Query } from "../../cluster/kubeTransport";
+import { at, textAt } from "../../cluster/fields.ts";
+import { itemsOf, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { Query } from "../../cluster/kubeTransport.ts";
 
 const PAGE_SIZE = "500";
 

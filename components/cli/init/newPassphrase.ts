@@ -2,10 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { isPassphraseExported, PASSPHRASE_VARIABLE, passphrasePath } from "../../config/savedPassphrase";
-import { prose } from "../../text/prose";
-import { savedPassphraseEnv, type PassphraseEnv, type Terminal } from "../passphrase";
-import { createIgnoredFolder } from "../../local/gitIgnore";
+import { isPassphraseExported, PASSPHRASE_VARIABLE, passphrasePath } from "../../config/savedPassphrase.ts";
+import { prose } from "../../text/prose.ts";
+import { savedPassphraseEnv, type PassphraseEnv, type Terminal } from "../passphrase.ts";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
 
 /** A terminal that can also print. */
 export interface InitTerminal extends Terminal {

@@ -1,13 +1,13 @@
 // Creates the Pulumi project for the `init` command.
-import { copyFileSync, existsSync, mkdirSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { readTextFile } from "../../local/textFile";
-import { PROJECT_ROOT } from "../../config/projectRoot";
-import { stackFile, stackValues } from "../stackFile";
-import { addIgnoreRules } from "../../local/gitIgnore";
-import { REHEARSAL_STACK } from "../../config/configSchema";
+import { readTextFile } from "../../local/textFile.ts";
+import { PROJECT_ROOT } from "../../config/projectRoot.ts";
+import { stackFile, stackValues } from "../stackFile.ts";
+import { addIgnoreRules } from "../../local/gitIgnore.ts";
+import { REHEARSAL_STACK } from "../../config/configSchema.ts";
 
 const SETTINGS = ["Pulumi.yaml", "Pulumi.dev.yaml", "Pulumi.prod.yaml"];
 /** These small files in the user's project load the code of the installed package. */
@@ -41,6 +41,9 @@ export function isUnused(folder: string, stack: string): boolean {
 
 export function writeProjectFiles(folder: string): void {
   for (const file of SETTINGS) copyFileSync(join(PROJECT_ROOT, file), join(folder, file));
+  // Only the checkout is a package of ES modules, and needs a launcher for that.
+  const project = join(folder, "Pulumi.yaml");
+  writeFileSync(project, readTextFile(project).replace("main: program.mjs", "main: program.cjs"));
   for (const file of LAUNCHERS) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     copyFileSync(join(PROJECT_ROOT, "package/project", file), join(folder, file));

@@ -1,11 +1,11 @@
 // `init` asks about the number of nodes before any stage does, because a rehearsal only counts for the number that it ran.
-import type { MigrationConfig } from "../../config/configSchema";
-import { decisionsOf } from "../../gate/approval/decisions";
-import { evaluate } from "../../gate/evaluate";
-import { readClusterState, type ClusterAccess } from "../../gate/read/clusterState";
-import { located } from "../../gate/read/liveAccess";
-import { askDecision } from "../decide";
-import type { Dialogue } from "../terminal";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { decisionsOf } from "../../gate/approval/decisions.ts";
+import { evaluate } from "../../gate/evaluate.ts";
+import { readClusterState, type ClusterAccess } from "../../gate/read/clusterState.ts";
+import { located } from "../../gate/read/liveAccess.ts";
+import { askDecision } from "../decide.ts";
+import type { Dialogue } from "../terminal.ts";
 
 /** Runs the checks of a preview, which change nothing. Returns true if the followers do not fit, and the user accepts one node. */
 export async function acceptsOneNode(

@@ -1,7 +1,7 @@
 // Decides whether stage verify may refresh an ExternalSecret that the user has not chosen. Such a refresh must only do
 // early what the operator does periodically anyway, and must not create a credential.
-import { at, booleanAt, listAt, nameOf, textAt, timeOf } from "../../cluster/fields";
-import { namespaceOf } from "./listVisible";
+import { at, booleanAt, listAt, nameOf, textAt, timeOf } from "../../cluster/fields.ts";
+import { namespaceOf } from "./listVisible.ts";
 
 /** A SecretStore or ClusterSecretStore with the provider `vault` or `openBao`, which have these fields in common. */
 export interface Store {

@@ -1,9 +1,9 @@
 // Decides whether a client's URL leads to this server. An address that may lead to another server does not count.
-import { at, labelsAt, listAt, matches, nameOf, numberAt, textAt, textsAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { configMapsPath, podsPath } from "../../cluster/paths";
-import type { FoundServer } from "../../gate/read/server/findServers";
-import { listVisible, namespaceOf } from "./listVisible";
+import { at, labelsAt, listAt, matches, nameOf, numberAt, textAt, textsAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { configMapsPath, podsPath } from "../../cluster/paths.ts";
+import type { FoundServer } from "../../gate/read/server/findServers.ts";
+import { listVisible, namespaceOf } from "./listVisible.ts";
 
 const GATEWAY = "/apis/gateway.networking.k8s.io";
 /** The kinds of routes that the Helm chart can create. */

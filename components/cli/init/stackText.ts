@@ -1,10 +1,10 @@
 // Renders the stack's config file that `init` writes. Each detected key gets a comment that explains it.
-import { docsPath } from "../../config/commands";
-import { configKey, type Stage } from "../../config/configSchema";
-import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
-import type { Discovered } from "./discover";
-import { deliveryOf } from "../../release/deliveryOf";
-import { toYaml } from "../../text/toYaml";
+import { docsPath } from "../../config/commands.ts";
+import { configKey, type Stage } from "../../config/configSchema.ts";
+import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod.ts";
+import type { Discovered } from "./discover.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 /** The files that a stack writes in the project's folder. Git ignores them all. */
 export interface OutputFiles {

@@ -1,7 +1,7 @@
 // Builds the last lines of a run and of a report from the journal. They contain no message of a step.
-import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import type { EveryStep } from "../../cluster/stepFacts";
-import { prose } from "../../text/prose";
+import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import type { EveryStep } from "../../cluster/stepFacts.ts";
+import { prose } from "../../text/prose.ts";
 import {
   comparisonSentence,
   formatEntries,
@@ -9,9 +9,9 @@ import {
   notComparedSentence,
   ON_TRIAL_COPY,
   type ComparisonCounts,
-} from "../../run/comparisonLine";
-import { verdictOfCutover, verdictOfRollback } from "./lossVerdict";
-import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
+} from "../../run/comparisonLine.ts";
+import { verdictOfCutover, verdictOfRollback } from "./lossVerdict.ts";
+import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks.ts";
 
 /** The steps that compare the content of the real server with an inventory. */
 export const COMPARISONS = [

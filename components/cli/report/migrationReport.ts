@@ -1,38 +1,38 @@
 // Builds the report of a real migration from its journal. The report avoids the messages and other free text
 // of journal entries, because they may contain the name of a secret. It uses counts, digests and times.
-import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import { commandLine, docsPath } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { migrationMethod } from "../../config/migrationMethod";
-import { programVersion } from "../../config/programVersion";
-import { availabilitySentences } from "../../gate/availability/availability";
-import { DUTIES_TITLE } from "../../gate/status/duties";
-import { TASKS_TITLE, upgradeFirst, type OpenTask } from "../../gate/status/openTasks";
-import type { RemedyPart } from "../../config/remedy";
-import { placeOf, type Status } from "../../gate/status/status";
-import { targetLine } from "../../gate/status/statusText";
-import type { CacheSetting } from "../../openbao/config/cacheSetting";
+import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import { commandLine, docsPath } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import { programVersion } from "../../config/programVersion.ts";
+import { availabilitySentences } from "../../gate/availability/availability.ts";
+import { DUTIES_TITLE } from "../../gate/status/duties.ts";
+import { TASKS_TITLE, upgradeFirst, type OpenTask } from "../../gate/status/openTasks.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { placeOf, type Status } from "../../gate/status/status.ts";
+import { targetLine } from "../../gate/status/statusText.ts";
+import type { CacheSetting } from "../../openbao/config/cacheSetting.ts";
 import {
   describeMounts,
   DIFFERENCES_PAGE,
   DIFFERENCES_TITLE,
   listDifferences,
-} from "../../openbao/differences/differences";
-import { recordedMounts } from "../../run/storeFacts";
+} from "../../openbao/differences/differences.ts";
+import { recordedMounts } from "../../run/storeFacts.ts";
 import {
   comparisonSentence,
   entryProofSentence,
   formatItems,
   notComparedSentence,
-} from "../../run/comparisonLine";
-import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
-import { compareVersions } from "../../text/version";
-import type { ReportBlock, ReportDocument, ReportTable } from "./document";
-import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison";
-import { findOutages, type Outage, NOT_RECORDED } from "./outages";
-import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
-import { isEndOf } from "../../run/phase";
-import { awaitedMerge } from "../../gate/status/advice";
+} from "../../run/comparisonLine.ts";
+import { lastVerifiedSnapshot } from "../../run/provedSnapshot.ts";
+import { compareVersions } from "../../text/version.ts";
+import type { ReportBlock, ReportDocument, ReportTable } from "./document.ts";
+import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison.ts";
+import { findOutages, type Outage, NOT_RECORDED } from "./outages.ts";
+import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks.ts";
+import { isEndOf } from "../../run/phase.ts";
+import { awaitedMerge } from "../../gate/status/advice.ts";
 
 /** The Kubernetes objects of one kind that the program created, and that still exist. */
 export interface Leftover {

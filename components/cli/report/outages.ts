@@ -1,11 +1,11 @@
 // Derives the outages of a migration from its journal. The journal only records what a run observed, and key
 // holders or a hook can unseal the server while no run is active. Such an outage has no duration, because the
 // next journal entry may be days younger than its end.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { firstHasEveryWrite } from "../../run/rollbackState";
-import { STOP_STEPS, UNSEAL_STEPS } from "../../run/phase";
-import { refusalIn } from "../../cluster/olderEntries";
-import { FOLLOWER_STEPS } from "../../cluster/stepIds";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { firstHasEveryWrite } from "../../run/rollbackState.ts";
+import { STOP_STEPS, UNSEAL_STEPS } from "../../run/phase.ts";
+import { refusalIn } from "../../cluster/olderEntries.ts";
+import { FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
 
 export interface Outage {
   /** Such as "cutover", or "cutover and rollback" if the server was not seen available between the two. */

@@ -1,22 +1,22 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
-import { nameOf } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { collectionPath } from "../../cluster/paths";
-import { withLiveAccess, located } from "../../gate/read/liveAccess";
-import { readOpenTasks } from "../../gate/status/openTasks";
-import { targetLine } from "../../gate/status/statusText";
-import { cacheSetting } from "../../openbao/config/cacheSetting";
-import { serverConfig } from "../../server/renderedConfig";
-import { stackConfig, stackName } from "../stackFile";
-import { readStackStatus } from "../statusCommand";
-import { parseArguments, print, type Command } from "../terminal";
-import { renderHtml, renderMarkdown } from "./document";
-import { buildMigrationReport, type Leftover } from "./migrationReport";
-import { JOURNAL_NAME } from "../../cluster/journal";
-import { readReleaseJournal } from "../../run/releaseJournal";
+import { OUR_LABELS } from "../../cluster/fieldOwners.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { collectionPath } from "../../cluster/paths.ts";
+import { withLiveAccess, located } from "../../gate/read/liveAccess.ts";
+import { readOpenTasks } from "../../gate/status/openTasks.ts";
+import { targetLine } from "../../gate/status/statusText.ts";
+import { cacheSetting } from "../../openbao/config/cacheSetting.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { stackConfig, stackName } from "../stackFile.ts";
+import { readStackStatus } from "../statusCommand.ts";
+import { parseArguments, print, type Command } from "../terminal.ts";
+import { renderHtml, renderMarkdown } from "./document.ts";
+import { buildMigrationReport, type Leftover } from "./migrationReport.ts";
+import { JOURNAL_NAME } from "../../cluster/journal.ts";
+import { readReleaseJournal } from "../../run/releaseJournal.ts";
 
 const USAGE = `npm run report -- STACK [--out FOLDER]
   (with the installed package: npx openbao-raft-migration report STACK)

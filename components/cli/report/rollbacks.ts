@@ -6,11 +6,11 @@ import {
   ONE_NODE_END,
   ROLLBACK_END,
   type JournalEntry,
-} from "../../cluster/journal";
-import type { Facts } from "../../cluster/stepFacts";
-import type { RollbackMode } from "../../config/rollbackMode";
-import { currentRollbackMode } from "../../run/rollbackState";
-import { phaseOf } from "../../run/phase";
+} from "../../cluster/journal.ts";
+import type { Facts } from "../../cluster/stepFacts.ts";
+import type { RollbackMode } from "../../config/rollbackMode.ts";
+import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { phaseOf } from "../../run/phase.ts";
 
 export interface Rollback {
   readonly mode: RollbackMode;

@@ -1,25 +1,25 @@
 // Counts and saves what `rollback --discard-writes` will lose. Raft may be broken at that point, so a failure
 // here never stops the rollback.
 import { join } from "node:path";
-import { replacePrivateFile } from "../../local/privateFile";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { clean } from "../../text/text";
-import type { MigrationConfig } from "../../config/configSchema";
-import { withLiveAccess } from "../../gate/read/liveAccess";
-import { takeInventory } from "../../openbao/inventory/inventory";
-import { storedInventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
-import { listMounts } from "../../openbao/passiveEngines";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
-import { computeLoss, describeLoss, type Loss } from "./loss";
-import { print } from "../terminal";
-import { readStatus } from "../statusCommand";
-import { readKeys, readToken } from "../../openbao/keys/keySource";
-import type { Credential } from "../../openbao/keys/concealed";
-import { createIgnoredFolder } from "../../local/gitIgnore";
-import { windowFor } from "../../openbao/inventory/readWindow";
-import { lastNamespaceUid } from "../askPulumi";
-import { briefingRow } from "../../gate/approval/briefingRow";
+import { replacePrivateFile } from "../../local/privateFile.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { clean } from "../../text/text.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { withLiveAccess } from "../../gate/read/liveAccess.ts";
+import { takeInventory } from "../../openbao/inventory/inventory.ts";
+import { storedInventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { listMounts } from "../../openbao/passiveEngines.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
+import { computeLoss, describeLoss, type Loss } from "./loss.ts";
+import { print } from "../terminal.ts";
+import { readStatus } from "../statusCommand.ts";
+import { readKeys, readToken } from "../../openbao/keys/keySource.ts";
+import type { Credential } from "../../openbao/keys/concealed.ts";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
+import { windowFor } from "../../openbao/inventory/readWindow.ts";
+import { lastNamespaceUid } from "../askPulumi.ts";
+import { briefingRow } from "../../gate/approval/briefingRow.ts";
 
 /** The folder in the project that receives the snapshot and the names. Git ignores it. */
 const FOLDER = "discarded";

@@ -1,10 +1,10 @@
 // Works out what `rollback --discard-writes` will lose, and what it may lose without anybody being able to count it.
-import { amount, clean } from "../../text/text";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { hiddenByFailedListing } from "../../openbao/inventory/failedListings";
-import { judgeEntry } from "../../openbao/inventory/judgeEntry";
-import type { Mount } from "../../openbao/passiveEngines";
-import { briefingRow } from "../../gate/approval/briefingRow";
+import { amount, clean } from "../../text/text.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { hiddenByFailedListing } from "../../openbao/inventory/failedListings.ts";
+import { judgeEntry } from "../../openbao/inventory/judgeEntry.ts";
+import type { Mount } from "../../openbao/passiveEngines.ts";
+import { briefingRow } from "../../gate/approval/briefingRow.ts";
 
 const SHOWN = 10;
 

@@ -1,14 +1,14 @@
-import type { MigrationConfig } from "../../config/configSchema";
-import { migrationMethod } from "../../config/migrationMethod";
-import type { RollbackMode } from "../../config/rollbackMode";
-import { passphraseFor } from "../passphrase";
-import { stackConfig, stackName } from "../stackFile";
-import { withFolderLock } from "../stage/folderLock";
-import { createStageIo, isVerbose } from "../stage/stageCommand";
-import { previewAndRun, type StageIo } from "../stage/stageRun";
-import { parseArguments, type Command } from "../terminal";
-import { liveDiscardedWrites, type DiscardedWrites } from "./discarded";
-import { rollback as rollbackBy, stackCommandLine } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import type { RollbackMode } from "../../config/rollbackMode.ts";
+import { passphraseFor } from "../passphrase.ts";
+import { stackConfig, stackName } from "../stackFile.ts";
+import { withFolderLock } from "../stage/folderLock.ts";
+import { createStageIo, isVerbose } from "../stage/stageCommand.ts";
+import { previewAndRun, type StageIo } from "../stage/stageRun.ts";
+import { parseArguments, type Command } from "../terminal.ts";
+import { liveDiscardedWrites, type DiscardedWrites } from "./discarded.ts";
+import { rollback as rollbackBy, stackCommandLine } from "../../config/commands.ts";
 
 const USAGE = `npm run rollback -- STACK [--one-node | --discard-writes] [--yes] [--verbose]
   (with the installed package: npx openbao-raft-migration rollback STACK)

@@ -1,9 +1,9 @@
 // Gives a command the time to undo a temporary change before a signal ends the process.
 import { constants } from "node:os";
-import { untilAborted } from "../../access/underLease";
-import { own } from "../../config/commands";
-import { EXIT } from "../../steps/runStep";
-import type { CommandContext } from "../commandContext";
+import { untilAborted } from "../../access/underLease.ts";
+import { own } from "../../config/commands.ts";
+import { EXIT } from "../../steps/runStep.ts";
+import type { CommandContext } from "../commandContext.ts";
 
 /** The signals that end a Node process, except those of its profiler and of a crash, which it cannot handle safely. */
 const SIGNALS = [

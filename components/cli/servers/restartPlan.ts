@@ -1,23 +1,23 @@
 // Decides whether the outdated pods may be replaced, and whether a snapshot is due first.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../text/text";
-import { docsPath, own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { nextStartOf } from "../../gate/diagnosis/nextStart";
-import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
-import { isOutdated, mayReplace } from "../../gate/diagnosis/replacePod";
-import { tagOf, versionIn } from "../../openbao/imageTag";
-import { valueOr } from "../../gate/read/observed";
-import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { unsealMethodIn } from "../../gate/derived/seal";
-import { Refused } from "../../run/step";
-import { SNAPSHOT_STEP } from "../commandContext";
-import type { SnapshotRequest } from "../snapshotCommand";
-import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } from "./unsealPlan";
-import { allowsRestart } from "../../gate/status/unfinished";
-import { isKnownToBeOlder } from "../../text/version";
-import { VALUES } from "../../chart/values";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath, own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { nextStartOf } from "../../gate/diagnosis/nextStart.ts";
+import { diagnosePod } from "../../gate/diagnosis/podDiagnosis.ts";
+import { isOutdated, mayReplace } from "../../gate/diagnosis/replacePod.ts";
+import { tagOf, versionIn } from "../../openbao/imageTag.ts";
+import { valueOr } from "../../gate/read/observed.ts";
+import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { unsealMethodIn } from "../../gate/derived/seal.ts";
+import { Refused } from "../../run/step.ts";
+import { SNAPSHOT_STEP } from "../commandContext.ts";
+import type { SnapshotRequest } from "../snapshotCommand.ts";
+import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } from "./unsealPlan.ts";
+import { allowsRestart } from "../../gate/status/unfinished.ts";
+import { isKnownToBeOlder } from "../../text/version.ts";
+import { VALUES } from "../../chart/values.ts";
 
 const UNSAFE_CHANGE = "F111";
 

@@ -1,16 +1,16 @@
-import { EXIT, exitCodeOf } from "../../steps/runStep";
-import { runOnCluster, type CommandContext } from "../commandContext";
-import { stackConfig, stackName } from "../stackFile";
-import { parseArguments, type Command } from "../terminal";
-import { pendingServers, requireOperable } from "./unsealPlan";
-import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
-import { phaseIn } from "../../gate/derived/progress";
-import { docsPath, kubectl, own } from "../../config/commands";
-import { UnprovenTarget } from "../../access/provenTarget";
-import { LeaseHeld } from "../../cluster/lease";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { unsealCommand as unsealByHand } from "../../gate/diagnosis/remedies";
+import { EXIT, exitCodeOf } from "../../steps/runStep.ts";
+import { runOnCluster, type CommandContext } from "../commandContext.ts";
+import { stackConfig, stackName } from "../stackFile.ts";
+import { parseArguments, type Command } from "../terminal.ts";
+import { pendingServers, requireOperable } from "./unsealPlan.ts";
+import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers.ts";
+import { phaseIn } from "../../gate/derived/progress.ts";
+import { docsPath, kubectl, own } from "../../config/commands.ts";
+import { UnprovenTarget } from "../../access/provenTarget.ts";
+import { LeaseHeld } from "../../cluster/lease.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { unsealCommand as unsealByHand } from "../../gate/diagnosis/remedies.ts";
 
 const USAGE = `npm run unseal -- STACK
   (with the installed package: npx openbao-raft-migration unseal STACK)

@@ -1,20 +1,20 @@
 // Decides from the diagnosis which servers may get the unseal key now, and which are worth waiting for.
-import { isForward } from "../../cluster/journal";
-import { own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { diagnose, needsKeyBeforeRun, type Diagnosis } from "../../gate/diagnosis/diagnosis";
-import type { Finding } from "../../gate/diagnosis/finding";
-import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
-import { sealIsChanging, pod0, followersHaveJoined, server0 } from "../../gate/derived/progress";
-import { valueOr } from "../../gate/read/observed";
-import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { currentRollbackMode } from "../../run/rollbackState";
-import { unsealMethodIn } from "../../gate/derived/seal";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { isTransientFailure } from "../../openbao/requestFailure";
-import { Refused } from "../../run/step";
-import { isDone, phaseOf } from "../../run/phase";
+import { isForward } from "../../cluster/journal.ts";
+import { own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { diagnose, needsKeyBeforeRun, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
+import type { Finding } from "../../gate/diagnosis/finding.ts";
+import { diagnosePod } from "../../gate/diagnosis/podDiagnosis.ts";
+import { sealIsChanging, pod0, followersHaveJoined, server0 } from "../../gate/derived/progress.ts";
+import { valueOr } from "../../gate/read/observed.ts";
+import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { unsealMethodIn } from "../../gate/derived/seal.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { isTransientFailure } from "../../openbao/requestFailure.ts";
+import { Refused } from "../../run/step.ts";
+import { isDone, phaseOf } from "../../run/phase.ts";
 
 /** The reasons of a waiting container which show that its start has already failed. */
 const FAILED_START = /BackOff|^InvalidImageName$|^ErrImageNeverPull$/;

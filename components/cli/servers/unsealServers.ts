@@ -1,26 +1,26 @@
 // Unseals every server that the diagnosis allows, as its pod comes up. The cluster is read again before each key.
-import { KubeError } from "../../cluster/kubeClient";
-import { runIdentity } from "../../cluster/lease";
-import { own, type OwnVerb } from "../../config/commands";
-import { remedyOf, withRemedy } from "../../config/remedy";
-import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
-import type { Finding } from "../../gate/diagnosis/finding";
-import { unsealCommand } from "../../gate/diagnosis/remedies";
-import { valueOr } from "../../gate/read/observed";
-import { isHeld } from "../../gate/read/cluster/readLease";
-import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { sharesWereDistributed } from "../../gate/derived/seal";
-import { clean } from "../../text/text";
-import { NoKey } from "../../openbao/keys/keySecret";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../../run/step";
-import { adviseOnTimeout, until } from "../../run/until";
-import { mayUnsealItself } from "../../server/joining";
-import { isUnsealedByHook } from "../../server/unseal/doubleUnseal";
-import { JOINING_SECONDS } from "../../server/unseal/giveKey";
-import { ensureUnsealed } from "../../server/unseal/unseal";
-import type { CommandContext, LeaseContext } from "../commandContext";
-import { adviceOf, pendingServers, refusalFor, requireOperable, sealStatusIn, whyUnread } from "./unsealPlan";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { runIdentity } from "../../cluster/lease.ts";
+import { own, type OwnVerb } from "../../config/commands.ts";
+import { remedyOf, withRemedy } from "../../config/remedy.ts";
+import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
+import type { Finding } from "../../gate/diagnosis/finding.ts";
+import { unsealCommand } from "../../gate/diagnosis/remedies.ts";
+import { valueOr } from "../../gate/read/observed.ts";
+import { isHeld } from "../../gate/read/cluster/readLease.ts";
+import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { sharesWereDistributed } from "../../gate/derived/seal.ts";
+import { clean } from "../../text/text.ts";
+import { NoKey } from "../../openbao/keys/keySecret.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { adviseOnTimeout, until } from "../../run/until.ts";
+import { mayUnsealItself } from "../../server/joining.ts";
+import { isUnsealedByHook } from "../../server/unseal/doubleUnseal.ts";
+import { JOINING_SECONDS } from "../../server/unseal/giveKey.ts";
+import { ensureUnsealed } from "../../server/unseal/unseal.ts";
+import type { CommandContext, LeaseContext } from "../commandContext.ts";
+import { adviceOf, pendingServers, refusalFor, requireOperable, sealStatusIn, whyUnread } from "./unsealPlan.ts";
 
 const POLL_MS = 500;
 /** How long a server may take to start before the user is told what is known about it. */

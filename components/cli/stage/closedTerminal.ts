@@ -1,9 +1,9 @@
 // Keeps the command alive when its terminal closes, and tells the steps about it (run/unwatched.ts).
 import { rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { createIgnoredFolder } from "../../local/gitIgnore";
-import { runIdentity } from "../../cluster/lease";
-import { WATCHER_FILE } from "../../run/unwatched";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
+import { runIdentity } from "../../cluster/lease.ts";
+import { WATCHER_FILE } from "../../run/unwatched.ts";
 
 export class TerminalWatch {
   private readonly closing = new AbortController();

@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { own, stackCommandLine } from "../../config/commands";
-import { createIgnoredFolder } from "../../local/gitIgnore";
-import { prose } from "../../text/prose";
-import { readStackFile, stackFile } from "../stackFile";
-import { PLANS, STAGE_EXIT, type StageIo } from "./stageRun";
+import { own, stackCommandLine } from "../../config/commands.ts";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
+import { prose } from "../../text/prose.ts";
+import { readStackFile, stackFile } from "../stackFile.ts";
+import { PLANS, STAGE_EXIT, type StageIo } from "./stageRun.ts";
 
 const SQLITE_BUSY = 5;
 

@@ -1,13 +1,13 @@
 // The lines with which a stage or a rollback ends.
 import { isDeepStrictEqual } from "node:util";
-import { own } from "../../config/commands";
-import type { JournalEntry } from "../../cluster/journal";
-import { awaitedMerge } from "../../gate/status/advice";
-import { taskLines, upgradeFirst, type OpenTask } from "../../gate/status/openTasks";
-import { placeOf, type Status } from "../../gate/status/status";
-import { dutyLines, staleReadsLines, statusLines } from "../../gate/status/statusText";
-import { type Paint } from "../../text/prose";
-import { runEnding } from "../report/lastComparison";
+import { own } from "../../config/commands.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import { awaitedMerge } from "../../gate/status/advice.ts";
+import { taskLines, upgradeFirst, type OpenTask } from "../../gate/status/openTasks.ts";
+import { placeOf, type Status } from "../../gate/status/status.ts";
+import { dutyLines, staleReadsLines, statusLines } from "../../gate/status/statusText.ts";
+import type { Paint } from "../../text/prose.ts";
+import { runEnding } from "../report/lastComparison.ts";
 
 interface EndedRun {
   /** The stage or the rollback. */

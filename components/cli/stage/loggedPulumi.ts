@@ -5,10 +5,10 @@ import { closeSync, openSync, readFileSync, readSync, rmSync, writeSync } from "
 import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
-import { pulumiEnvironment } from "../askPulumi";
-import type { Progress } from "./progress";
-import { removeEvents, STEP_EVENTS } from "../../run/stepEvents";
-import { createIgnoredFolder } from "../../local/gitIgnore";
+import { pulumiEnvironment } from "../askPulumi.ts";
+import type { Progress } from "./progress.ts";
+import { removeEvents, STEP_EVENTS } from "../../run/stepEvents.ts";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
 
 type Env = Readonly<Record<string, string>>;
 

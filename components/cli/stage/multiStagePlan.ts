@@ -1,9 +1,9 @@
 // Decides which stages a `stage` command runs in a terminal, and refuses a stage that must wait for another command.
-import { own, stackCommandLine } from "../../config/commands";
-import { LAST_STAGE_IN_ONE_RUN, reaches, STAGES, type Stage } from "../../config/configSchema";
-import { prose } from "../../text/prose";
-import type { StageArguments } from "./stageArguments";
-import { stageMismatchMessage, type Position } from "./stageRun";
+import { own, stackCommandLine } from "../../config/commands.ts";
+import { LAST_STAGE_IN_ONE_RUN, reaches, STAGES, type Stage } from "../../config/configSchema.ts";
+import { prose } from "../../text/prose.ts";
+import type { StageArguments } from "./stageArguments.ts";
+import { stageMismatchMessage, type Position } from "./stageRun.ts";
 
 /** The value of the config key `stage` for each `pulumi up`, in order, or the reason why nothing runs. */
 export type MultiStagePlan = { readonly stages: readonly Stage[] } | { readonly refusal: string };

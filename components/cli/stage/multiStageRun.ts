@@ -1,12 +1,12 @@
 // A multi-stage run: one `stage` command in a terminal runs each stage up to the requested one. Every stage has its
 // own preview, saved plan and `pulumi up`, but the user is asked only at the start and before the outage.
-import { own, stackCommandLine } from "../../config/commands";
-import type { Stage } from "../../config/configSchema";
-import type { BoundPlan, Screen } from "../../gate/approval/boundPlan";
-import { prose } from "../../text/prose";
-import { passphraseFor } from "../passphrase";
-import { planMultiStage } from "./multiStagePlan";
-import type { StageArguments } from "./stageArguments";
+import { own, stackCommandLine } from "../../config/commands.ts";
+import type { Stage } from "../../config/configSchema.ts";
+import type { BoundPlan, Screen } from "../../gate/approval/boundPlan.ts";
+import { prose } from "../../text/prose.ts";
+import { passphraseFor } from "../passphrase.ts";
+import { planMultiStage } from "./multiStagePlan.ts";
+import type { StageArguments } from "./stageArguments.ts";
 import {
   askForApproval,
   decideUndo,
@@ -19,11 +19,11 @@ import {
   type Review,
   type Run,
   type StageIo,
-} from "./stageRun";
-import type { Decision } from "../../gate/approval/decisions";
-import { askDecision } from "../decide";
-import { clean } from "../../text/text";
-import { offerRehearsal } from "./rehearsalOffer";
+} from "./stageRun.ts";
+import type { Decision } from "../../gate/approval/decisions.ts";
+import { askDecision } from "../decide.ts";
+import { clean } from "../../text/text.ts";
+import { offerRehearsal } from "./rehearsalOffer.ts";
 
 /**
  * Runs the `stage` command. Only a user at a terminal gets a multi-stage run, which advances the config key `stage`.

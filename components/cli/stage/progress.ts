@@ -1,11 +1,11 @@
 // Turns Pulumi's events into the progress display: one line for each step, plus the step's messages and
 // requests to the user.
 import { stripVTControlCharacters } from "node:util";
-import { at } from "../../cluster/fields";
-import { clean } from "../../text/text";
-import { STOPPED } from "../../gate/report";
-import { prose, type Paint } from "../../text/prose";
-import { STEP_INPUT } from "../../run/stepInput";
+import { at } from "../../cluster/fields.ts";
+import { clean } from "../../text/text.ts";
+import { STOPPED } from "../../gate/report.ts";
+import { prose, type Paint } from "../../text/prose.ts";
+import { STEP_INPUT } from "../../run/stepInput.ts";
 import {
   formatShareCount,
   isFurtherShare,
@@ -13,11 +13,11 @@ import {
   parseEvents,
   removeEvents,
   type StepEvent,
-} from "../../run/stepEvents";
-import { docsPath } from "../../config/commands";
-import { LONGEST_TITLE, stepTitle } from "../../run/stepTitles";
-import { lineOf } from "../../cluster/stepIds";
-import { isPassedStep } from "../../run/plan";
+} from "../../run/stepEvents.ts";
+import { docsPath } from "../../config/commands.ts";
+import { LONGEST_TITLE, stepTitle } from "../../run/stepTitles.ts";
+import { lineOf } from "../../cluster/stepIds.ts";
+import { isPassedStep } from "../../run/plan.ts";
 
 export interface ProgressOutput {
   /** Prints a permanent line. */

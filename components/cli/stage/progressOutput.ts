@@ -1,5 +1,5 @@
 import { createLogUpdate } from "log-update";
-import type { ProgressOutput } from "./progress";
+import type { ProgressOutput } from "./progress.ts";
 
 /** How often a long step reports its progress if the output is not a terminal, as in CI. */
 const LOG_PROGRESS_MS = 30_000;

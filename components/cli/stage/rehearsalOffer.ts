@@ -1,8 +1,8 @@
-import { clean } from "../../text/text";
-import { prose } from "../../text/prose";
-import { askDecision } from "../decide";
-import type { RehearsalCluster } from "../localRehearsal";
-import type { StageIo } from "./stageRun";
+import { clean } from "../../text/text.ts";
+import { prose } from "../../text/prose.ts";
+import { askDecision } from "../decide.ts";
+import type { RehearsalCluster } from "../localRehearsal.ts";
+import type { StageIo } from "./stageRun.ts";
 
 /** docs/performance.md has the measurements. */
 const COSTS: Readonly<Record<RehearsalCluster, string>> = {

@@ -4,12 +4,12 @@
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { hostname, uptime } from "node:os";
 import { join } from "node:path";
-import type { JournalEntry } from "../../cluster/journal";
-import { isDeadLocalProcess, processExists, runIdentity } from "../../cluster/lease";
-import { clean } from "../../text/text";
-import { pulumi, stackCommandLine } from "../../config/commands";
-import { prose } from "../../text/prose";
-import { createIgnoredFolder } from "../../local/gitIgnore";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import { isDeadLocalProcess, processExists, runIdentity } from "../../cluster/lease.ts";
+import { clean } from "../../text/text.ts";
+import { pulumi, stackCommandLine } from "../../config/commands.ts";
+import { prose } from "../../text/prose.ts";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
 
 export interface StackLock {
   readonly url: string;

@@ -1,5 +1,5 @@
-import { reaches, STAGES, type Stage } from "../../config/configSchema";
-import { stackName } from "../stackFile";
+import { reaches, STAGES, type Stage } from "../../config/configSchema.ts";
+import { stackName } from "../stackFile.ts";
 
 export interface StageArguments {
   readonly stack: string;

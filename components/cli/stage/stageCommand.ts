@@ -1,25 +1,25 @@
 import { join } from "node:path";
-import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { STAGES } from "../../config/configSchema";
-import { MIGRATION_METHODS } from "../../config/migrationMethod";
-import { VERBOSE } from "../../gate/report";
-import { withLiveAccess, located } from "../../gate/read/liveAccess";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import { isRolledBack, withNamedRollbackMode } from "../../run/rollbackState";
-import { readOpenTasks, type OpenTask } from "../../gate/status/openTasks";
-import { withFolderLock } from "./folderLock";
-import { lastScreen } from "./lastScreen";
-import { writeReport } from "../report/reportCommand";
-import { stackConfig, stackValues } from "../stackFile";
-import { liveStatus, readStatus } from "../statusCommand";
-import { askUser, discardTypedAhead, paintFor, print, printError, type Command } from "../terminal";
-import { PulumiLog, runOnScreen, runPulumi, type PulumiHooks, type PulumiResult } from "./loggedPulumi";
-import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
-import { createProgressOutput } from "./progressOutput";
-import { runMultiStage } from "./multiStageRun";
-import { OPTIONS, parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
-import { PLANS, type StageIo } from "./stageRun";
-import { TerminalWatch } from "./closedTerminal";
+import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { STAGES } from "../../config/configSchema.ts";
+import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
+import { VERBOSE } from "../../gate/report.ts";
+import { withLiveAccess, located } from "../../gate/read/liveAccess.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import { isRolledBack, withNamedRollbackMode } from "../../run/rollbackState.ts";
+import { readOpenTasks, type OpenTask } from "../../gate/status/openTasks.ts";
+import { withFolderLock } from "./folderLock.ts";
+import { lastScreen } from "./lastScreen.ts";
+import { writeReport } from "../report/reportCommand.ts";
+import { stackConfig, stackValues } from "../stackFile.ts";
+import { liveStatus, readStatus } from "../statusCommand.ts";
+import { askUser, discardTypedAhead, paintFor, print, printError, type Command } from "../terminal.ts";
+import { PulumiLog, runOnScreen, runPulumi, type PulumiHooks, type PulumiResult } from "./loggedPulumi.ts";
+import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress.ts";
+import { createProgressOutput } from "./progressOutput.ts";
+import { runMultiStage } from "./multiStageRun.ts";
+import { OPTIONS, parseStageArguments, USAGE, type StageArguments } from "./stageArguments.ts";
+import { PLANS, type StageIo } from "./stageRun.ts";
+import { TerminalWatch } from "./closedTerminal.ts";
 import {
   isDeadLock,
   lockAdvice,
@@ -27,18 +27,18 @@ import {
   recordedUpdates,
   recordUpdate,
   type StackLock,
-} from "./stackLock";
-import { phaseOf } from "../../run/phase";
-import { copyStatusOf } from "../../cluster/copyContainer";
+} from "./stackLock.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { copyStatusOf } from "../../cluster/copyContainer.ts";
 import type { V1Pod } from "@kubernetes/client-node";
-import { podsPath } from "../../cluster/paths";
-import { rehearsalCluster, rehearsalObstacle, rehearseLike } from "../localRehearsal";
-import { runOnCluster } from "../commandContext";
-import { readStatusFacts } from "../../gate/read/readStatusFacts";
-import { endOutage, stepsThatEndOutage, withSettings } from "./withoutStack";
-import { applyDecision } from "../decide";
-import { readJournalOf } from "../../run/releaseJournal";
-import { stepsForConfig } from "../../run/plan";
+import { podsPath } from "../../cluster/paths.ts";
+import { rehearsalCluster, rehearsalObstacle, rehearseLike } from "../localRehearsal.ts";
+import { runOnCluster } from "../commandContext.ts";
+import { readStatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { endOutage, stepsThatEndOutage, withSettings } from "./withoutStack.ts";
+import { applyDecision } from "../decide.ts";
+import { readJournalOf } from "../../run/releaseJournal.ts";
+import { stepsForConfig } from "../../run/plan.ts";
 
 type Env = Readonly<Record<string, string>>;
 

@@ -1,18 +1,18 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { BOUND_PLAN, readBoundPlan, type BoundPlan, type Screen } from "../../gate/approval/boundPlan";
-import { FINAL_STAGE_VARIABLE } from "../../gate/approval/finalStage";
-import { VERBOSE } from "../../gate/report";
-import { configKey, reaches, type Stage } from "../../config/configSchema";
-import { passphraseFor } from "../passphrase";
-import { stackFile } from "../stackFile";
-import type { Status } from "../../gate/status/status";
-import type { StageArguments } from "./stageArguments";
-import { prose } from "../../text/prose";
-import { docsPath, own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
-import { createIgnoredFolder } from "../../local/gitIgnore";
-import type { Decision } from "../../gate/approval/decisions";
-import type { RehearsalCluster } from "../localRehearsal";
+import { BOUND_PLAN, readBoundPlan, type BoundPlan, type Screen } from "../../gate/approval/boundPlan.ts";
+import { FINAL_STAGE_VARIABLE } from "../../gate/approval/finalStage.ts";
+import { VERBOSE } from "../../gate/report.ts";
+import { configKey, reaches, type Stage } from "../../config/configSchema.ts";
+import { passphraseFor } from "../passphrase.ts";
+import { stackFile } from "../stackFile.ts";
+import type { Status } from "../../gate/status/status.ts";
+import type { StageArguments } from "./stageArguments.ts";
+import { prose } from "../../text/prose.ts";
+import { docsPath, own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands.ts";
+import { createIgnoredFolder } from "../../local/gitIgnore.ts";
+import type { Decision } from "../../gate/approval/decisions.ts";
+import type { RehearsalCluster } from "../localRehearsal.ts";
 
 /** The folder for the plans that a preview saves. Git ignores it. */
 export const PLANS = ".pulumi-plans";

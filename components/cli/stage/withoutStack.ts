@@ -1,22 +1,22 @@
 // Ends an outage without Pulumi. Its backend or its secrets provider may need the OpenBao that a run has stopped, and
 // the steps themselves need only the cluster.
-import { isEntryOf } from "../../cluster/journal";
-import type { MigrationConfig } from "../../config/configSchema";
-import { migrationMethod } from "../../config/migrationMethod";
-import { requestedRollbackMode, ROLLBACK_MODES } from "../../config/rollbackMode";
-import { isStoppedByRun, phaseIn, pod0 } from "../../gate/derived/progress";
-import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
-import { valueOr } from "../../gate/read/observed";
-import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { stepsForConfig } from "../../run/plan";
-import { currentRollbackMode } from "../../run/rollbackState";
-import { Refused } from "../../run/step";
-import type { StepRecord } from "../../run/stepRecord";
-import { stepTitle } from "../../run/stepTitles";
-import { outageGuard } from "../../run/unwatched";
-import { EXIT } from "../../steps/runStep";
-import type { CommandContext, StepRunner } from "../commandContext";
-import { whyUnread } from "../servers/unsealPlan";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import { requestedRollbackMode, ROLLBACK_MODES } from "../../config/rollbackMode.ts";
+import { isStoppedByRun, phaseIn, pod0 } from "../../gate/derived/progress.ts";
+import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
+import { valueOr } from "../../gate/read/observed.ts";
+import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
+import { stepsForConfig } from "../../run/plan.ts";
+import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { Refused } from "../../run/step.ts";
+import type { StepRecord } from "../../run/stepRecord.ts";
+import { stepTitle } from "../../run/stepTitles.ts";
+import { outageGuard } from "../../run/unwatched.ts";
+import { EXIT } from "../../steps/runStep.ts";
+import type { CommandContext, StepRunner } from "../commandContext.ts";
+import { whyUnread } from "../servers/unsealPlan.ts";
 
 /** Returns the config with the rollback that this run asks for. */
 export function withSettings(

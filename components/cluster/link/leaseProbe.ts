@@ -1,7 +1,7 @@
-import type { KubeConfig } from "../kubernetesLibrary";
-import { KubeError, KubeTransport } from "../kubeTransport";
-import { leasePath } from "../lease";
-import { LinkWatch, type LinkOptions } from "./linkWatch";
+import type { KubeConfig } from "../kubernetesLibrary.ts";
+import { KubeError, KubeTransport } from "../kubeTransport.ts";
+import { leasePath } from "../lease.ts";
+import { LinkWatch, type LinkOptions } from "./linkWatch.ts";
 
 /** Runs `work` inside a `LinkWatch` that probes by reading the Lease, which every published Role allows. */
 export async function watchLink<T>(

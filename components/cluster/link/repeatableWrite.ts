@@ -1,8 +1,8 @@
 // Makes a write safe to send again when nobody knows whether it has had its effect.
 import { randomUUID } from "node:crypto";
-import { at, textAt } from "../fields";
-import type { KubeObject } from "../kubeObject";
-import { KubeError, type ApiCall } from "../kubeTransport";
+import { at, textAt } from "../fields.ts";
+import type { KubeObject } from "../kubeObject.ts";
+import { KubeError, type ApiCall } from "../kubeTransport.ts";
 
 /** Tells an object that an earlier attempt has created from somebody else's object of the same name. */
 const REQUEST_ANNOTATION = "openbao-raft-migration/request";

@@ -1,7 +1,7 @@
 // Waits for a busy API server as client-go does (rest/with_retry.go).
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout as delay } from "node:timers/promises";
-import { changesNothing, KubeError, type ApiCall } from "../kubeTransport";
+import { changesNothing, KubeError, type ApiCall } from "../kubeTransport.ts";
 
 const RETRIES = 10;
 const LONGEST_WAIT_MS = 60_000;

@@ -1,7 +1,7 @@
-import { textAt } from "../fields";
-import type { KubeReader } from "../kubeClient";
-import type { KubeObject } from "../kubeObject";
-import { configMapsPath } from "../paths";
+import { textAt } from "../fields.ts";
+import type { KubeReader } from "../kubeClient.ts";
+import type { KubeObject } from "../kubeObject.ts";
+import { configMapsPath } from "../paths.ts";
 
 /**
  * Returns the API server's time. It creates a ConfigMap in a dry run, which stores nothing, and reads the

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { z } from "zod";
-import { own, rollback, type Command } from "../../config/commands";
-import { requestedRollbackMode } from "../../config/rollbackMode";
-import type { ConfigFinding } from "../../config/configRule";
-import type { Gate } from "../evaluate";
-import { reportJson } from "../report";
-import { factDifferences, previewedState } from "./previewedState";
-import { decisionSchema } from "./decisions";
+import { own, rollback, type Command } from "../../config/commands.ts";
+import { requestedRollbackMode } from "../../config/rollbackMode.ts";
+import type { ConfigFinding } from "../../config/configRule.ts";
+import type { Gate } from "../evaluate.ts";
+import { reportJson } from "../report.ts";
+import { factDifferences, previewedState } from "./previewedState.ts";
+import { decisionSchema } from "./decisions.ts";
 
 /**
  * The environment variable with the path of the file that records what the preview saw. `npm run stage` sets

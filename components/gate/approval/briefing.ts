@@ -1,26 +1,26 @@
 // Builds the summary that the `stage` command shows before it asks for confirmation: what the
 // run will do, the expected outage, and whether a rollback is possible.
-import { lastDone } from "../../cluster/journal";
-import { clean } from "../../text/text";
-import { docsPath } from "../../config/commands";
-import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth";
-import { otherFileLines } from "../../run/otherFiles";
-import { hasLanded, hasStopped } from "../derived/progress";
-import { awaitedMerge } from "../status/advice";
-import { nodesToRestart } from "../derived/seal";
-import { prose } from "../../text/prose";
-import { describeUnproven } from "../checks/server/successorChecks";
-import { differenceLines, differencesAhead } from "./raftDifferences";
-import { otherFilesAhead } from "./otherFilesAhead";
-import { describeUnprovenNeeds } from "./unprovenNeeds";
-import { briefingRow, type Briefing } from "./briefingRow";
-import { dueStages, stopsServer } from "./dueStages";
-import { rollbackBriefing } from "./rollbackBriefing";
-import { rollbackValuesRow, valuesRows } from "./deliveryRows";
+import { lastDone } from "../../cluster/journal.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath } from "../../config/commands.ts";
+import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth.ts";
+import { otherFileLines } from "../../run/otherFiles.ts";
+import { hasLanded, hasStopped } from "../derived/progress.ts";
+import { awaitedMerge } from "../status/advice.ts";
+import { nodesToRestart } from "../derived/seal.ts";
+import { prose } from "../../text/prose.ts";
+import { describeUnproven } from "../checks/server/successorChecks.ts";
+import { differenceLines, differencesAhead } from "./raftDifferences.ts";
+import { otherFilesAhead } from "./otherFilesAhead.ts";
+import { describeUnprovenNeeds } from "./unprovenNeeds.ts";
+import { briefingRow, type Briefing } from "./briefingRow.ts";
+import { dueStages, stopsServer } from "./dueStages.ts";
+import { rollbackBriefing } from "./rollbackBriefing.ts";
+import { rollbackValuesRow, valuesRows } from "./deliveryRows.ts";
 import {
   describeConnection,
   describeFailover,
@@ -28,7 +28,7 @@ import {
   describeUnsealRounds,
   uncountedDelays,
   whyMachineIsNeeded,
-} from "./outageTexts";
+} from "./outageTexts.ts";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
 

@@ -1,5 +1,5 @@
 // The form of the summary that the user confirms.
-import { prose } from "../../text/prose";
+import { prose } from "../../text/prose.ts";
 
 export interface Briefing {
   readonly lines: readonly string[];

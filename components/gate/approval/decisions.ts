@@ -1,14 +1,14 @@
 // Words as questions those findings that need a decision from the user, and not a repair.
 import { z } from "zod";
-import { clean } from "../../text/text";
-import { configKey } from "../../config/configSchema";
-import type { Row } from "../checks/check";
-import type { Gate } from "../evaluate";
-import { shownRows } from "../findingLines";
-import { isDataMigrated, isDown } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import { waiverValues } from "../waivers";
-import { UNSEEN_READERS_CHECK } from "../checks/git/sharingChecks";
+import { clean } from "../../text/text.ts";
+import { configKey } from "../../config/configSchema.ts";
+import type { Row } from "../checks/check.ts";
+import type { Gate } from "../evaluate.ts";
+import { shownRows } from "../findingLines.ts";
+import { isDataMigrated, isDown } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import { waiverValues } from "../waivers.ts";
+import { UNSEEN_READERS_CHECK } from "../checks/git/sharingChecks.ts";
 
 export const decisionSchema = z.strictObject({
   id: z.enum(["one-node", "retain-volume", "only-reader", "no-rehearsal"]),

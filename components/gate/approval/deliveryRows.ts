@@ -1,12 +1,12 @@
 // The rows of the summary that depend on the tool that applies the Helm chart.
-import { type MigrationConfig, type Stage } from "../../config/configSchema";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import type { ClusterState } from "../read/clusterState";
-import type { ArgoView } from "../deliveries/argocd/readArgo";
-import { valueOr } from "../read/observed";
-import { VALUES } from "../../chart/values";
-import { getsClusterValues } from "../derived/raftSource";
-import { briefingRow } from "./briefingRow";
+import type { MigrationConfig, Stage } from "../../config/configSchema.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import type { ArgoView } from "../deliveries/argocd/readArgo.ts";
+import { valueOr } from "../read/observed.ts";
+import { VALUES } from "../../chart/values.ts";
+import { getsClusterValues } from "../derived/raftSource.ts";
+import { briefingRow } from "./briefingRow.ts";
 
 /** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */
 export function valuesRows(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string[] {

@@ -1,9 +1,9 @@
 // Determines what a run still has to do, and whether that begins an outage.
-import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
-import type { ClusterState } from "../read/clusterState";
-import { isDataMigrated, hasStopped } from "../derived/progress";
-import { stagesOf } from "../status/status";
-import { activePod } from "../read/server/readServers";
+import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { isDataMigrated, hasStopped } from "../derived/progress.ts";
+import { stagesOf } from "../status/status.ts";
+import { activePod } from "../read/server/readServers.ts";
 
 /** Returns the stages, up to the configured stage, that have not passed yet according to the journal. */
 export function dueStages(state: ClusterState, config: MigrationConfig): Stage[] {

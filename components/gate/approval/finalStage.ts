@@ -1,4 +1,4 @@
-import { reaches, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema";
+import { reaches, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
 
 /**
  * The environment variable with the last stage of a multi-stage run, in which one `stage` command runs several stages.

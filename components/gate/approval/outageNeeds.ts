@@ -1,14 +1,14 @@
 // Words what the user may rely on during an outage, and will then not have.
-import { at, nameOf } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { describeExpiry, loginExpiry } from "../../cluster/loginExpiry";
-import type { MigrationConfig } from "../../config/configSchema";
-import { liveServerObjects } from "../../release/edits/liveObject";
-import { clean } from "../../text/text";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { activeService } from "../../chart/objects";
-import { briefingRow } from "./briefingRow";
+import { at, nameOf } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { describeExpiry, loginExpiry } from "../../cluster/loginExpiry.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { liveServerObjects } from "../../release/edits/liveObject.ts";
+import { clean } from "../../text/text.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { activeService } from "../../chart/objects.ts";
+import { briefingRow } from "./briefingRow.ts";
 
 /** Returns further rows for the question before a cutover or a rollback. */
 export async function outageNeeds(

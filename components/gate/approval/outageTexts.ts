@@ -1,16 +1,16 @@
 // Describes the outage of a run: its length, and what it needs from this machine and from the key holders.
-import { amount } from "../../text/text";
-import { type MigrationConfig, type Stage } from "../../config/configSchema";
-import { describeExpectedOutage, distanceSeconds, measuredStore } from "../../run/expectedOutage";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../derived/progress";
-import { sealOf, unsealMethodIn, unsealRounds } from "../derived/seal";
-import { whyNodeRestarts } from "../derived/raftSource";
-import { startDelays } from "../derived/startDelays";
-import { activeService } from "../../chart/objects";
-import { dueStages } from "./dueStages";
-import { isServerExposed } from "../derived/exposedServer";
+import { amount } from "../../text/text.ts";
+import type { MigrationConfig, Stage } from "../../config/configSchema.ts";
+import { describeExpectedOutage, distanceSeconds, measuredStore } from "../../run/expectedOutage.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../derived/progress.ts";
+import { sealOf, unsealMethodIn, unsealRounds } from "../derived/seal.ts";
+import { whyNodeRestarts } from "../derived/raftSource.ts";
+import { startDelays } from "../derived/startDelays.ts";
+import { activeService } from "../../chart/objects.ts";
+import { dueStages } from "./dueStages.ts";
+import { isServerExposed } from "../derived/exposedServer.ts";
 
 export function describeVolumeMove({ volumes }: ClusterState): string | undefined {
   return valueOr(volumes, []).some(({ isCsi }) => isCsi)

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
-import { planDigest } from "../../run/evidence/planDigest";
-import type { Gate } from "../evaluate";
-import type { Observed } from "../read/observed";
-import { clean } from "../../text/text";
-import { planPartsOf } from "../derived/planParts";
+import { planDigest } from "../../run/evidence/planDigest.ts";
+import type { Gate } from "../evaluate.ts";
+import type { Observed } from "../read/observed.ts";
+import { clean } from "../../text/text.ts";
+import { planPartsOf } from "../derived/planParts.ts";
 
 /** The facts that a preview saw, by name. Each value is a short text that contains no secret. */
 export type PreviewedState = Readonly<Record<string, string>>;

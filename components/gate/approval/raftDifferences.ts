@@ -1,18 +1,18 @@
 // Tells the user before the outage which mounts will behave differently on Raft.
-import { docsPath } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
+import { docsPath } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
 import {
   describeMounts,
   DIFFERENCES_PAGE,
   DIFFERENCES_TITLE,
   listDifferences,
   type Difference,
-} from "../../openbao/differences/differences";
-import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFacts";
-import { hasLeftOldStore, server0 } from "../derived/progress";
-import type { ClusterState } from "../read/clusterState";
-import { known, valueOr, type Observed } from "../read/observed";
-import { COLUMNS, prose } from "../../text/prose";
+} from "../../openbao/differences/differences.ts";
+import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFacts.ts";
+import { hasLeftOldStore, server0 } from "../derived/progress.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { known, valueOr, type Observed } from "../read/observed.ts";
+import { COLUMNS, prose } from "../../text/prose.ts";
 
 /** Returns the facts with which the preview builds the Raft config. */
 export function storeFactsIn(state: ClusterState): StoreFacts {

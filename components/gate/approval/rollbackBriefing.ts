@@ -1,17 +1,17 @@
 // Describes what a rollback will do, how long its outage takes, and what is lost.
-import { lastDone } from "../../cluster/journal";
-import { type MigrationConfig } from "../../config/configSchema";
-import { distanceSeconds, expectedRollbackSeconds } from "../../run/expectedOutage";
-import { formatAge, rollbackState } from "../../run/rollbackState";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { isDataMigrated, server0 } from "../derived/progress";
-import { unsealMethodIn } from "../derived/seal";
-import { prose } from "../../text/prose";
-import { activePod } from "../read/server/readServers";
-import { startDelays } from "../derived/startDelays";
-import { briefingRow, type Briefing } from "./briefingRow";
-import { describeKeyHolderNeed, describeVolumeMove } from "./outageTexts";
+import { lastDone } from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { distanceSeconds, expectedRollbackSeconds } from "../../run/expectedOutage.ts";
+import { formatAge, rollbackState } from "../../run/rollbackState.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { isDataMigrated, server0 } from "../derived/progress.ts";
+import { unsealMethodIn } from "../derived/seal.ts";
+import { prose } from "../../text/prose.ts";
+import { activePod } from "../read/server/readServers.ts";
+import { startDelays } from "../derived/startDelays.ts";
+import { briefingRow, type Briefing } from "./briefingRow.ts";
+import { describeKeyHolderNeed, describeVolumeMove } from "./outageTexts.ts";
 
 export function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefing {
   const { fileDataAsOf } = rollbackState(valueOr(state.journal, []));

@@ -1,18 +1,18 @@
 // Builds the text that the `stage` command shows in place of Pulumi's preview.
-import type { MigrationConfig } from "../../config/configSchema";
-import { briefingOf } from "./briefing";
-import type { Gate } from "../evaluate";
-import { warningsOf } from "../findingLines";
-import { outageNeeds } from "./outageNeeds";
-import { observe, valueOr } from "../read/observed";
-import { blocks, shortReport } from "../report";
-import { warningLines } from "../status/statusText";
-import { COLUMNS } from "../../text/prose";
-import type { Screen } from "./boundPlan";
-import { digest } from "./previewedState";
-import { decisionsOf } from "./decisions";
-import { stopsServer, stopsServersForRollback } from "./dueStages";
-import { readChanges } from "./plannedChanges";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { briefingOf } from "./briefing.ts";
+import type { Gate } from "../evaluate.ts";
+import { warningsOf } from "../findingLines.ts";
+import { outageNeeds } from "./outageNeeds.ts";
+import { observe, valueOr } from "../read/observed.ts";
+import { blocks, shortReport } from "../report.ts";
+import { warningLines } from "../status/statusText.ts";
+import { COLUMNS } from "../../text/prose.ts";
+import type { Screen } from "./boundPlan.ts";
+import { digest } from "./previewedState.ts";
+import { decisionsOf } from "./decisions.ts";
+import { stopsServer, stopsServersForRollback } from "./dueStages.ts";
+import { readChanges } from "./plannedChanges.ts";
 
 const CHANGES_MS = 20_000;
 

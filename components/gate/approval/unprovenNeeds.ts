@@ -1,8 +1,8 @@
 // Repeats before the outage that the trial migration could not test some of the files that a server needs.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { hasLeftOldStore } from "../derived/progress";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { hasLeftOldStore } from "../derived/progress.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
 
 /** Returns the text for the row "Not proven" while the cutover lies ahead. The journal does not have the paths. */
 export function describeUnprovenNeeds(state: ClusterState): string | undefined {

@@ -1,13 +1,13 @@
 // The part of the status that says what the next failure of a server would mean for clients.
-import { amount } from "../../text/text";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import type { Diagnosis } from "../diagnosis/diagnosis";
-import { replicasWereAdded } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { isCutOff } from "../read/server/readPeerLogs";
-import { clientServices, isUnprotected } from "./clientServices";
+import { amount } from "../../text/text.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import type { Diagnosis } from "../diagnosis/diagnosis.ts";
+import { replicasWereAdded } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { isCutOff } from "../read/server/readPeerLogs.ts";
+import { clientServices, isUnprotected } from "./clientServices.ts";
 
 export interface Availability {
   /** The number of servers that count for the quorum. */

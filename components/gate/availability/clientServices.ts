@@ -1,10 +1,10 @@
 // Works out whether the chart's Services can send a client to a server that cannot answer.
-import { matches } from "../../cluster/fields";
-import type { PodView } from "../../cluster/readWorkload";
-import { SERVICE_VALUES, servicesOf, type ServiceValue } from "../../release/values/serviceValues";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { ACTIVE_LABEL } from "../../chart/objects";
+import { matches } from "../../cluster/fields.ts";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { SERVICE_VALUES, servicesOf, type ServiceValue } from "../../release/values/serviceValues.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { ACTIVE_LABEL } from "../../chart/objects.ts";
 
 export interface ClientService {
   readonly name: string;

@@ -1,19 +1,19 @@
 // The change of the Helm values that keeps clients away from servers that cannot answer.
-import { pathRejectingSealed } from "../../cluster/readinessProbe";
-import type { StatefulSetView } from "../../cluster/readWorkload";
-import { docsPath, own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { snippetOf, type RemedyPart } from "../../config/remedy";
-import { deliveryOf } from "../../release/deliveryOf";
-import { ownValues } from "../../release/release";
-import { mergedChanges } from "../../release/values/mergeValues";
-import { serviceLayer, servicesOf } from "../../release/values/serviceValues";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../derived/unsealers";
-import type { ClientService } from "./clientServices";
-import { helmValues, VALUES } from "../../chart/values";
-import { toYaml } from "../../text/toYaml";
+import { pathRejectingSealed } from "../../cluster/readinessProbe.ts";
+import type { StatefulSetView } from "../../cluster/readWorkload.ts";
+import { docsPath, own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { snippetOf, type RemedyPart } from "../../config/remedy.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { ownValues } from "../../release/release.ts";
+import { mergedChanges } from "../../release/values/mergeValues.ts";
+import { serviceLayer, servicesOf } from "../../release/values/serviceValues.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../derived/unsealers.ts";
+import type { ClientService } from "./clientServices.ts";
+import { helmValues, VALUES } from "../../chart/values.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 /**
  * Returns the remedy for unprotected Services. It names no value while the change would cut an unsealer off.

@@ -1,23 +1,23 @@
 // Works out whether the clients of a Raft cluster can get old data from a standby, and how the user ends that.
-import { valuesFileOf } from "../../checkout/landPlan";
-import { own, setConfig } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
+import { valuesFileOf } from "../../checkout/landPlan.ts";
+import { own, setConfig } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
 import {
   DISABLE_STANDBY_READS,
   DISABLE_STANDBY_READS_LINE,
   hasStandbyReads,
   losesSettingInMerge,
-} from "../../openbao/config/standbyReads";
-import { deliveryOf } from "../../release/deliveryOf";
-import { isForward } from "../../cluster/journal";
-import { tagOf } from "../../openbao/imageTag";
-import { hasLanded } from "../derived/progress";
-import { awaitsMigration, getsClusterValues } from "../derived/raftSource";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { activeService } from "../../chart/objects";
-import { keepRest, VALUES } from "../../chart/values";
+} from "../../openbao/config/standbyReads.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { isForward } from "../../cluster/journal.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { hasLanded } from "../derived/progress.ts";
+import { awaitsMigration, getsClusterValues } from "../derived/raftSource.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { activeService } from "../../chart/objects.ts";
+import { keepRest, VALUES } from "../../chart/values.ts";
 
 export interface StaleReads {
   /** True if clients are affected now, and false if they will be after an upgrade or with more servers. */

@@ -1,8 +1,8 @@
-import type { MigrationConfig, Stage } from "../../config/configSchema";
-import type { Remedy } from "../../config/remedy";
-import type { RollbackMode } from "../../config/rollbackMode";
-import type { ClusterState } from "../read/clusterState";
-import type { Observed, ReadFailure } from "../read/observed";
+import type { MigrationConfig, Stage } from "../../config/configSchema.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import type { RollbackMode } from "../../config/rollbackMode.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import type { Observed, ReadFailure } from "../read/observed.ts";
 
 export type Verdict = "pass" | "fail" | "unknown" | "not-applicable";
 

@@ -1,8 +1,8 @@
-import { deliveryOf } from "../../release/deliveryOf";
-import { fail, notApplicable, pass, judgeObserved, unclear, judgeExisting, type Check } from "./check";
-import { valueOr } from "../read/observed";
-import { migrationHasBegun, hasLeftOldStore } from "../derived/progress";
-import { docsPath } from "../../config/commands";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { fail, notApplicable, pass, judgeObserved, unclear, judgeExisting, type Check } from "./check.ts";
+import { valueOr } from "../read/observed.ts";
+import { migrationHasBegun, hasLeftOldStore } from "../derived/progress.ts";
+import { docsPath } from "../../config/commands.ts";
 
 /**
  * Checks that the config names the tool that really applies the chart, and that this program knows where

@@ -1,8 +1,8 @@
-import { docsPath } from "../../config/commands";
-import { reaches, type MigrationConfig } from "../../config/configSchema";
-import { deliveryOf } from "../../release/deliveryOf";
-import { amount } from "../../text/text";
-import { diagnose } from "../diagnosis/diagnosis";
+import { docsPath } from "../../config/commands.ts";
+import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { amount } from "../../text/text.ts";
+import { diagnose } from "../diagnosis/diagnosis.ts";
 import {
   endsOutage,
   hasLanded,
@@ -10,10 +10,10 @@ import {
   isDataMigrated,
   isPastStage,
   migrationHasBegun,
-} from "../derived/progress";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import type { EditsView } from "../read/readEdits";
+} from "../derived/progress.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import type { EditsView } from "../read/readEdits.ts";
 import {
   fail,
   judgeObserved,
@@ -23,7 +23,7 @@ import {
   unclear,
   type Check,
   type Judgement,
-} from "./check";
+} from "./check.ts";
 
 /** Checks that applying the chart changes only what the preview shows. The steps repeat this before each apply. */
 export const editChecks: readonly Check[] = [

@@ -1,9 +1,9 @@
 // Gives a migration from file storage a backup on this machine, even if its config names none.
-import { lastDone } from "../../cluster/journal";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { hasLeftOldStore } from "./progress";
+import { lastDone } from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { hasLeftOldStore } from "./progress.ts";
 
 /** A waiver of this check turns the default off. */
 export const BACKUP_FILE_CHECK = "backup-off-volume";

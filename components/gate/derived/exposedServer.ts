@@ -1,6 +1,6 @@
-import type { MigrationConfig } from "../../config/configSchema";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
 
 /**
  * Returns true if the server's own Service is reachable from outside the cluster. The chart's Service for the leader would

@@ -1,10 +1,10 @@
 // Derives settings from the journal, for a migration that has no stored settings because release 1.0.0 or an
 // earlier one began it.
-import { textAt } from "../../cluster/fields";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { METHOD_NAMES, type MethodName } from "../../config/migrationMethod";
-import { DELIVERIES, type Delivery } from "../../config/deliveryConfig";
-import { deliveryOf } from "../../release/deliveryOf";
+import { textAt } from "../../cluster/fields.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { METHOD_NAMES, type MethodName } from "../../config/migrationMethod.ts";
+import { DELIVERIES, type Delivery } from "../../config/deliveryConfig.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
 
 export interface PlannedSettings {
   readonly method?: MethodName | undefined;

@@ -1,8 +1,8 @@
 // The sentences with which the gate, `status` and `init` explain that a namespace has several releases.
-import { docsPath } from "../../config/commands";
-import type { OtherMigration } from "../../run/releaseJournal";
-import { clean } from "../../text/text";
-import type { Neighbour } from "../read/server/readNeighbours";
+import { docsPath } from "../../config/commands.ts";
+import type { OtherMigration } from "../../run/releaseJournal.ts";
+import { clean } from "../../text/text.ts";
+import type { Neighbour } from "../read/server/readNeighbours.ts";
 
 const ONE_AT_A_TIME = "only one release of a namespace can be migrated at a time";
 

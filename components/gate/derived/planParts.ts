@@ -1,19 +1,19 @@
 import { createHash } from "node:crypto";
-import { deliveryOf } from "../../release/deliveryOf";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { PlanParts } from "../../run/evidence/planDigest";
-import { programDigest } from "../../run/evidence/programDigest";
-import { migrationMethod } from "../../config/migrationMethod";
-import { planSteps } from "../../run/plan";
-import { valueOr } from "../read/observed";
-import { clean } from "../../text/text";
-import { server0 } from "./progress";
-import { helmReleaseOf } from "../../release/release";
-import type { StatefulSetView } from "../../cluster/readWorkload";
-import type { ReleaseView } from "../read/readRelease";
-import type { ClusterState } from "../read/clusterState";
-import { tagOf } from "../../openbao/imageTag";
-import { isExact, plainVersion } from "../../text/version";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { PlanParts } from "../../run/evidence/planDigest.ts";
+import { programDigest } from "../../run/evidence/programDigest.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import { planSteps } from "../../run/plan.ts";
+import { valueOr } from "../read/observed.ts";
+import { clean } from "../../text/text.ts";
+import { server0 } from "./progress.ts";
+import { helmReleaseOf } from "../../release/release.ts";
+import type { StatefulSetView } from "../../cluster/readWorkload.ts";
+import type { ReleaseView } from "../read/readRelease.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { isExact, plainVersion } from "../../text/version.ts";
 
 /**
  * Returns the properties that a rehearsal must share with this stack in order to count. Names, sizes and

@@ -1,7 +1,7 @@
-import type { PolicyView } from "../read/raft/readPolicies";
-import { RAFT_PORTS } from "../../cluster/raftPolicyObjects";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
+import type { PolicyView } from "../read/raft/readPolicies.ts";
+import { RAFT_PORTS } from "../../cluster/raftPolicyObjects.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
 
 const PAIRS = (["ingress", "egress"] as const).flatMap((direction) =>
   RAFT_PORTS.map((port) => ({ direction, port })),

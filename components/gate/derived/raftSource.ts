@@ -1,16 +1,16 @@
 // Answers the gate's questions about a server that was one Raft node before the migration.
-import { isForward } from "../../cluster/journal";
-import { isRollbackStep } from "../../cluster/stepIds";
-import { activeService, standbyService } from "../../chart/objects";
-import { reaches, type MigrationConfig } from "../../config/configSchema";
-import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage";
-import { peerOf } from "../../openbao/openBaoStatus";
-import { deliveryOf } from "../../release/deliveryOf";
-import { areValuesAhead } from "../../run/raftSource";
-import { isOutdated } from "../diagnosis/replacePod";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { pod0 } from "./progress";
+import { isForward } from "../../cluster/journal.ts";
+import { isRollbackStep } from "../../cluster/stepIds.ts";
+import { activeService, standbyService } from "../../chart/objects.ts";
+import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
+import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage.ts";
+import { peerOf } from "../../openbao/openBaoStatus.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { areValuesAhead } from "../../run/raftSource.ts";
+import { isOutdated } from "../diagnosis/replacePod.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { pod0 } from "./progress.ts";
 
 type Progress = Pick<ClusterState, "method" | "journal" | "statefulSet">;
 

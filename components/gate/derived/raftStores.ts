@@ -1,8 +1,8 @@
 // Works out which servers have Raft data. Raft's own list of voters cannot be read without a leader.
-import type { MigrationConfig } from "../../config/configSchema";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { NodeStatus } from "../read/server/readOpenBao";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { NodeStatus } from "../read/server/readOpenBao.ts";
 
 /**
  * What is known about one server's store:

@@ -1,7 +1,7 @@
-import type { MigrationConfig } from "../../config/configSchema";
-import { migrationMethod } from "../../config/migrationMethod";
-import type { UnsealMethod } from "../../openbao/keys/unsealMethod";
-import { deliveryInfo } from "../../release/deliveryInfo";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import type { UnsealMethod } from "../../openbao/keys/unsealMethod.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
 
 /**
  * Returns true if `rehearse --like` can run stage harden for this server, which is also when the gate asks for its

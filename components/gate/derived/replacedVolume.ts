@@ -1,6 +1,6 @@
-import { isNewerThanOldStore } from "../../run/rollbackState";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
+import { isNewerThanOldStore } from "../../run/rollbackState.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
 
 /**
  * Returns true if the first server's data claim was created after the cutover had stopped the old server. The old

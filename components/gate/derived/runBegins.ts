@@ -1,7 +1,7 @@
 // Says whether a run would pass one of the two points after which a finding is harder to correct.
-import { reaches, type MigrationConfig } from "../../config/configSchema";
-import type { ClusterState } from "../read/clusterState";
-import { hasLanded, isDataMigrated, isDown, migrationHasBegun } from "./progress";
+import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { hasLanded, isDataMigrated, isDown, migrationHasBegun } from "./progress.ts";
 
 /** Returns true until the cutover pauses the release. A migration whose journal is lost is past that, too. */
 export function isBeforeCutover(state: ClusterState): boolean {

@@ -1,19 +1,19 @@
-import { isEntryOf } from "../../cluster/journal";
-import type { MigrationConfig } from "../../config/configSchema";
-import { clean } from "../../text/text";
-import { TRIAL } from "../../jobs/stepJobs";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
-import { valueOr } from "../read/observed";
-import type { ClusterState } from "../read/clusterState";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { clean } from "../../text/text.ts";
+import { TRIAL } from "../../jobs/stepJobs.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod.ts";
+import { valueOr } from "../read/observed.ts";
+import type { ClusterState } from "../read/clusterState.ts";
 import {
   plannedRestarts,
   plannedRounds,
   remainingRounds,
   type RoundSettings,
   type UnsealRound,
-} from "../../run/unsealRounds";
-import { isDone, observedStage, server0, isPastStage } from "./progress";
+} from "../../run/unsealRounds.ts";
+import { isDone, observedStage, server0, isPastStage } from "./progress.ts";
 
 type Settings = Pick<
   MigrationConfig,

@@ -1,16 +1,16 @@
 // Decides which of the Helm values for the chart's Services the migration sets.
-import { isEntryOf } from "../../cluster/journal";
-import type { MigrationConfig } from "../../config/configSchema";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
 import {
   addedServiceValues,
   SERVICE_VALUES,
   servicesOf,
   type ServiceValue,
-} from "../../release/values/serviceValues";
-import { isDataMigrated } from "./progress";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { servicesOfUnsealers } from "./unsealers";
+} from "../../release/values/serviceValues.ts";
+import { isDataMigrated } from "./progress.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import { servicesOfUnsealers } from "./unsealers.ts";
 
 /**
  * Returns the values that stage replicas sets to false, including those that it has already set. A single

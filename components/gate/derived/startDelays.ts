@@ -1,6 +1,6 @@
-import type { OutageDelays } from "../../run/expectedOutage";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
+import type { OutageDelays } from "../../run/expectedOutage.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
 
 /** Returns what the user's own parts of the server's pod add to each start. */
 export function startDelays({ statefulSet, pods }: ClusterState): OutageDelays {

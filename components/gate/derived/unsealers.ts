@@ -1,9 +1,9 @@
 // Says which Services have to keep sealed servers, because an unsealer reaches the servers through them.
-import type { MigrationConfig } from "../../config/configSchema";
-import type { ClusterState } from "../read/clusterState";
-import type { UnsealerView } from "../read/workloads/readUnsealers";
-import { waiverOf } from "../waivers";
-import { chartServices } from "../../chart/objects";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import type { UnsealerView } from "../read/workloads/readUnsealers.ts";
+import { waiverOf } from "../waivers.ts";
+import { chartServices } from "../../chart/objects.ts";
 
 export type UnsealerFacts = Pick<ClusterState, "unsealers" | "servers" | "takenAt">;
 

@@ -1,16 +1,16 @@
 // Diagnoses a server that exits each time it starts.
-import type { PodView } from "../../cluster/readWorkload";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { INSTALL_SEAL, type PodTrouble } from "../../server/podTrouble";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { evidenceOf, troubleOf } from "./evidence";
-import type { Finding } from "./finding";
-import { nextStartOf } from "./nextStart";
-import { showLog, UNKNOWN_STORE } from "./remedies";
-import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
-import { KEEP_VERSION, revertChange } from "./revertChange";
-import { VALUES } from "../../chart/values";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { INSTALL_SEAL, type PodTrouble } from "../../server/podTrouble.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { evidenceOf, troubleOf } from "./evidence.ts";
+import type { Finding } from "./finding.ts";
+import { nextStartOf } from "./nextStart.ts";
+import { showLog, UNKNOWN_STORE } from "./remedies.ts";
+import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod.ts";
+import { KEEP_VERSION, revertChange } from "./revertChange.ts";
+import { VALUES } from "../../chart/values.ts";
 
 export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
   const trouble = troubleOf(facts, pod.name);

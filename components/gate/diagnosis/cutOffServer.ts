@@ -1,12 +1,12 @@
 // Diagnoses servers that answer this program, but cannot exchange Raft's messages with each other.
-import { docsPath, kubectl } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { activePod } from "../read/server/readServers";
-import type { Finding } from "./finding";
-import { headlessService } from "../../chart/objects";
+import { docsPath, kubectl } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { activePod } from "../read/server/readServers.ts";
+import type { Finding } from "./finding.ts";
+import { headlessService } from "../../chart/objects.ts";
 
 const INTACT = "The data is intact. Do not initialise a server, and do not delete a claim.";
 

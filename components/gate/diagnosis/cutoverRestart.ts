@@ -1,15 +1,15 @@
 // Diagnoses the pod restart with which the cutover copies the data and starts the server on Raft. The cluster
 // goes through it whether or not a run watches.
-import { COPY_CONTAINER } from "../../cluster/copyContainer";
-import { kubectl } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { phaseIn, pod0 } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn } from "../derived/seal";
-import type { Finding } from "./finding";
-import { unsealCommand } from "./remedies";
-import { troubleOf } from "./evidence";
+import { COPY_CONTAINER } from "../../cluster/copyContainer.ts";
+import { kubectl } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { phaseIn, pod0 } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { unsealMethodIn } from "../derived/seal.ts";
+import type { Finding } from "./finding.ts";
+import { unsealCommand } from "./remedies.ts";
+import { troubleOf } from "./evidence.ts";
 
 /**
  * Returns how far that restart has come, or undefined if the server is down for another reason.

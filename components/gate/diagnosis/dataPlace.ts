@@ -1,16 +1,16 @@
 // Works out which store has the data. A running server and the journal come first, then what was seen on the volume. Only
 // if the volume could not be searched does the release's history suggest a store.
-import { isEntryOf } from "../../cluster/journal";
-import { tagOf } from "../../openbao/imageTag";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { hasLanded } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { wasOnFilesAtBackup } from "../read/server/readSymptoms";
-import { lastStorage } from "./lastStorage";
-import { missedStore, originOf, seenStores } from "./seenStores";
-import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { hasLanded } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { wasOnFilesAtBackup } from "../read/server/readSymptoms.ts";
+import { lastStorage } from "./lastStorage.ts";
+import { missedStore, originOf, seenStores } from "./seenStores.ts";
+import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion.ts";
 
 export interface DataPlace {
   /** The storage type. */

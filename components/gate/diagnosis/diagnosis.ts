@@ -1,36 +1,36 @@
 // Diagnoses the state of OpenBao. `init`, `status`, the preflight gate and the last screen of a run all show
 // this same diagnosis first.
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { isStoppedByRun, sealIsChanging, phaseIn, server0 } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { cutOffServer } from "./cutOffServer";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { isStoppedByRun, sealIsChanging, phaseIn, server0 } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { cutOffServer } from "./cutOffServer.ts";
 import {
   earlyValuesEvidence,
   heldByGuard,
   isLeftAhead,
   leftValuesAdvice,
   missingActiveLabel,
-} from "./earlyValues";
-import { downgradedServer } from "./downgradedServer";
-import { withFailingSetup } from "./failingSetup";
-import type { Diagnosis, Finding } from "./finding";
-import { lostQuorum } from "./lostQuorum";
-import { nextStartOf } from "./nextStart";
-import { noLeader } from "./noLeader";
-import { oldValues } from "./oldValues";
-import { diagnosePod } from "./podDiagnosis";
-import { withRefusal } from "./refusedSource";
-import { revertChange } from "./revertChange";
-import { secondStore, withOrigin } from "./secondStore";
-import { splitCluster } from "./splitCluster";
-import { phaseOf } from "../../run/phase";
-import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart";
-import { unblockedEvidence } from "../deliveries/argocd/pausedApplication";
-import { activePod } from "../read/server/readServers";
-import { currentRollbackMode } from "../../run/rollbackState";
-import { isEntryOf } from "../../cluster/journal";
+} from "./earlyValues.ts";
+import { downgradedServer } from "./downgradedServer.ts";
+import { withFailingSetup } from "./failingSetup.ts";
+import type { Diagnosis, Finding } from "./finding.ts";
+import { lostQuorum } from "./lostQuorum.ts";
+import { nextStartOf } from "./nextStart.ts";
+import { noLeader } from "./noLeader.ts";
+import { oldValues } from "./oldValues.ts";
+import { diagnosePod } from "./podDiagnosis.ts";
+import { withRefusal } from "./refusedSource.ts";
+import { revertChange } from "./revertChange.ts";
+import { secondStore, withOrigin } from "./secondStore.ts";
+import { splitCluster } from "./splitCluster.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart.ts";
+import { unblockedEvidence } from "../deliveries/argocd/pausedApplication.ts";
+import { activePod } from "../read/server/readServers.ts";
+import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
 
 export type { Diagnosis };
 

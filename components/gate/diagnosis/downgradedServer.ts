@@ -1,16 +1,16 @@
 // Diagnoses servers whose version of OpenBao is too old for their store.
-import type { PodView } from "../../cluster/readWorkload";
-import type { MigrationConfig } from "../../config/configSchema";
-import { tagOf } from "../../openbao/imageTag";
-import { clean } from "../../text/text";
-import { activePod } from "../read/server/readServers";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { dataPlaceOf, neverHadFileStorage } from "./dataPlace";
-import { evidenceOf, troubleOf } from "./evidence";
-import type { Diagnosis } from "./finding";
-import { isOutdated, mayReplace, replace } from "./replacePod";
-import { revertChange } from "./revertChange";
-import { podsOnNewerRaft, podsWithoutPebbleDb } from "./storeVersion";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { clean } from "../../text/text.ts";
+import { activePod } from "../read/server/readServers.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { dataPlaceOf, neverHadFileStorage } from "./dataPlace.ts";
+import { evidenceOf, troubleOf } from "./evidence.ts";
+import type { Diagnosis } from "./finding.ts";
+import { isOutdated, mayReplace, replace } from "./replacePod.ts";
+import { revertChange } from "./revertChange.ts";
+import { podsOnNewerRaft, podsWithoutPebbleDb } from "./storeVersion.ts";
 
 const WARNING =
   "The data is intact, and a restart with this version does not help. Do not initialise the server, change its storage, or delete its claim.";

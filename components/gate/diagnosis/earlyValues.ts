@@ -1,16 +1,16 @@
 // Diagnoses what the Helm values for Raft do while the data is still in file storage. The chart then routes
 // its Ingress to the Service NAME-active, and a new pod no longer opens the file storage.
-import type { EveryStep } from "../../cluster/stepFacts";
-import { kubectl, own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { pod0 } from "../derived/progress";
-import { isHeld } from "../read/cluster/readLease";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Finding } from "./finding";
-import { phaseOf } from "../../run/phase";
-import { ACTIVE_LABEL } from "../../chart/objects";
-import { isServerExposed } from "../derived/exposedServer";
+import type { EveryStep } from "../../cluster/stepFacts.ts";
+import { kubectl, own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { pod0 } from "../derived/progress.ts";
+import { isHeld } from "../read/cluster/readLease.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Finding } from "./finding.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { ACTIVE_LABEL } from "../../chart/objects.ts";
+import { isServerExposed } from "../derived/exposedServer.ts";
 
 /** Returns true if the server config selects Raft although `pod` runs on file storage. */
 function isAheadOf(facts: StatusFacts, pod: string): boolean {

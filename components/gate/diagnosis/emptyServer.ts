@@ -1,22 +1,22 @@
 // Diagnoses a server that is running but has found no initialised store.
 import { posix } from "node:path";
-import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../text/text";
-import { docsPath, kubectl } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { isLost, raftStores } from "../derived/raftStores";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { VolumeStores } from "../read/storage/readVolumeStores";
-import { dataPlaceOf } from "./dataPlace";
-import { evidenceOf, troubleOf } from "./evidence";
-import type { Finding } from "./finding";
-import { nextStartOf } from "./nextStart";
-import { showLog, UNKNOWN_STORE } from "./remedies";
-import { mayReplace, replace, replaceOnceChanged } from "./replacePod";
-import { revertChange } from "./revertChange";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath, kubectl } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { isLost, raftStores } from "../derived/raftStores.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { VolumeStores } from "../read/storage/readVolumeStores.ts";
+import { dataPlaceOf } from "./dataPlace.ts";
+import { evidenceOf, troubleOf } from "./evidence.ts";
+import type { Finding } from "./finding.ts";
+import { nextStartOf } from "./nextStart.ts";
+import { showLog, UNKNOWN_STORE } from "./remedies.ts";
+import { mayReplace, replace, replaceOnceChanged } from "./replacePod.ts";
+import { revertChange } from "./revertChange.ts";
 import {
   currentStores,
   describeCopy,
@@ -24,7 +24,7 @@ import {
   GUIDE_FOLDER,
   lookForStores,
   missedStore,
-} from "./seenStores";
+} from "./seenStores.ts";
 
 const DO_NOT_INITIALISE = "DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.";
 

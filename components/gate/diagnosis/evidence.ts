@@ -1,8 +1,8 @@
 // Turns the events, container exit codes and log lines of a failing pod into the sentences that support a
 // diagnosis.
-import type { PodTrouble } from "../../server/podTrouble";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
+import type { PodTrouble } from "../../server/podTrouble.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
 
 export function troubleOf({ troubles }: StatusFacts, pod: string): PodTrouble | undefined {
   return valueOr(troubles, undefined)?.[pod];

@@ -1,8 +1,8 @@
 // Diagnoses servers that accept their unseal key, but fail the setup that would make them active.
-import { adviseOnSetups } from "../../server/failedSetup";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { troubleOf } from "./evidence";
-import type { Diagnosis, Finding } from "./finding";
+import { adviseOnSetups } from "../../server/failedSetup.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { troubleOf } from "./evidence.ts";
+import type { Diagnosis, Finding } from "./finding.ts";
 
 /**
  * Replaces the cause and the remedy of a diagnosis without an active node, if a server's log shows a failed setup.

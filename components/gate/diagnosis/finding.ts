@@ -1,4 +1,4 @@
-import type { RemedyPart } from "../../config/remedy";
+import type { RemedyPart } from "../../config/remedy.ts";
 
 /**
  * The states that the diagnosis distinguishes. The less obvious ones are:

@@ -1,21 +1,21 @@
 // Diagnoses a server that hangs. A missing answer alone may be the fault of the port-forward, so Kubernetes, the leader
 // or the server's own log has to confirm it.
-import { isForward } from "../../cluster/journal";
-import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../text/text";
-import { docsPath, kubectl, own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { replicasWereAdded } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { isCutOff } from "../read/server/readPeerLogs";
-import { activePod } from "../read/server/readServers";
-import { unsealMethodIn } from "../derived/seal";
-import { troubleOf } from "./evidence";
-import type { Finding } from "./finding";
-import { serversToUnseal, showLog } from "./remedies";
-import { isOutdated, mayReplace } from "./replacePod";
+import { isForward } from "../../cluster/journal.ts";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath, kubectl, own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { replicasWereAdded } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { isCutOff } from "../read/server/readPeerLogs.ts";
+import { activePod } from "../read/server/readServers.ts";
+import { unsealMethodIn } from "../derived/seal.ts";
+import { troubleOf } from "./evidence.ts";
+import type { Finding } from "./finding.ts";
+import { serversToUnseal, showLog } from "./remedies.ts";
+import { isOutdated, mayReplace } from "./replacePod.ts";
 
 const STUCK =
   "Clients that are connected to it are stuck, because they keep their connection after a timeout.";

@@ -1,12 +1,12 @@
 // Builds the instructions for a server that has got the Helm values for Raft without a migration. Those values often
 // come from a file that a migrated cluster reads, too, so the instructions change only this cluster.
-import { VALUES } from "../../chart/values";
-import { docsPath } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { EARLY_VALUES_PAGE } from "../../release/deliveryAdvice";
-import { deliveryOf } from "../../release/deliveryOf";
-import { serverValues } from "../checks/shared/valuesRemedy";
+import { VALUES } from "../../chart/values.ts";
+import { docsPath } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { EARLY_VALUES_PAGE } from "../../release/deliveryAdvice.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { serverValues } from "../checks/shared/valuesRemedy.ts";
 
 /** The chart prefers HA to standalone mode, and sets a node id for Raft in either mode. */
 const FILE_STORAGE = {

@@ -1,11 +1,11 @@
 // Tells from the release's history which storage served last. That is a presumption, for when the volume cannot be searched.
-import { tagOf } from "../../openbao/imageTag";
-import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
-import { pod0, server0 } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { ServerRevision } from "../read/server/readRevisions";
-import { podsWithoutPebbleDb } from "./storeVersion";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { pod0, server0 } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { ServerRevision } from "../read/server/readRevisions.ts";
+import { podsWithoutPebbleDb } from "./storeVersion.ts";
 
 /** One upgrade of a release writes the ConfigMap and the StatefulSet within this time. */
 const SAME_UPGRADE_MS = 60_000;

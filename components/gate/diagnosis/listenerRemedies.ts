@@ -1,15 +1,15 @@
 // The remedies for a server's listeners that the diagnosis and the checks share, so that they cannot contradict each other.
 import { posix } from "node:path";
-import { VALUES } from "../../chart/values";
-import { kubectl, own, removeConfig, setConfig } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import type { MixedTls } from "../../openbao/config/forwardedListener";
-import { deliveryOf } from "../../release/deliveryOf";
-import { clean } from "../../text/text";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { mayReplace } from "./replacePod";
+import { VALUES } from "../../chart/values.ts";
+import { kubectl, own, removeConfig, setConfig } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import type { MixedTls } from "../../openbao/config/forwardedListener.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { clean } from "../../text/text.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { mayReplace } from "./replacePod.ts";
 
 export function describeMixedTls({ loopback, other, loopbackHasTls }: MixedTls): string {
   const [first, second] = loopbackHasTls ? ["uses TLS", "does not"] : ["has no TLS", "has"];

@@ -1,16 +1,16 @@
 // Diagnoses a Raft cluster that cannot elect a leader, because servers have lost their data.
-import { isForward } from "../../cluster/journal";
-import { docsPath, kubectl, quoteForShell } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart, Snippet } from "../../config/remedy";
-import { amount } from "../../text/text";
-import { followersHaveJoined } from "../derived/progress";
-import { isLost, raftStores, type RaftStore } from "../derived/raftStores";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Finding } from "./finding";
-import { nextStartOf } from "./nextStart";
-import { diagnosePod } from "./podDiagnosis";
+import { isForward } from "../../cluster/journal.ts";
+import { docsPath, kubectl, quoteForShell } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart, Snippet } from "../../config/remedy.ts";
+import { amount } from "../../text/text.ts";
+import { followersHaveJoined } from "../derived/progress.ts";
+import { isLost, raftStores, type RaftStore } from "../derived/raftStores.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Finding } from "./finding.ts";
+import { nextStartOf } from "./nextStart.ts";
+import { diagnosePod } from "./podDiagnosis.ts";
 
 type Survivor = Extract<RaftStore, { kind: "data" }>;
 

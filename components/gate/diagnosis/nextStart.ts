@@ -1,14 +1,14 @@
 // Predicts whether a new pod would open the existing store. The chart uses updateStrategy OnDelete, so the
 // running pod may have an older image and config than the next pod will get.
-import { clean } from "../../text/text";
-import { tagOf } from "../../openbao/imageTag";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
-import { assumedStore, dataPlaceOf, type DataPlace } from "./dataPlace";
-import { lastStorage } from "./lastStorage";
-import { seenStores } from "./seenStores";
-import { isNextTooOld, nextVersion, oldestVersionFor } from "./storeVersion";
+import { clean } from "../../text/text.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { assumedStore, dataPlaceOf, type DataPlace } from "./dataPlace.ts";
+import { lastStorage } from "./lastStorage.ts";
+import { seenStores } from "./seenStores.ts";
+import { isNextTooOld, nextVersion, oldestVersionFor } from "./storeVersion.ts";
 
 export interface BrokenStart extends Omit<DataPlace, "type"> {
   readonly opensStore: false;

@@ -1,12 +1,12 @@
 // Diagnoses a Raft cluster that has unsealed nodes but no active node.
-import { amount } from "../../text/text";
-import { docsPath } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { partsOf } from "../../config/remedy";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Finding } from "./finding";
-import { showLog } from "./remedies";
+import { amount } from "../../text/text.ts";
+import { docsPath } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { partsOf } from "../../config/remedy.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Finding } from "./finding.ts";
+import { showLog } from "./remedies.ts";
 
 /** The HTTP status of sys/health on a standby. */
 const STANDBY = 429;

@@ -1,19 +1,19 @@
 // Diagnoses a return to the old Helm values once the data is on Raft.
-import { amount, clean } from "../../text/text";
-import { own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { deliveryOf } from "../../release/deliveryOf";
-import { joinedNodes } from "../../run/joinedNodes";
-import { isOfStage } from "../../run/phase";
-import { tagOf } from "../../openbao/imageTag";
-import { phaseIn, pod0, hasLanded } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Diagnosis } from "./finding";
-import { diagnosePod } from "./podDiagnosis";
-import { mayReplace, replace } from "./replacePod";
-import { revertChange } from "./revertChange";
+import { amount, clean } from "../../text/text.ts";
+import { own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { joinedNodes } from "../../run/joinedNodes.ts";
+import { isOfStage } from "../../run/phase.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { phaseIn, pod0, hasLanded } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Diagnosis } from "./finding.ts";
+import { diagnosePod } from "./podDiagnosis.ts";
+import { mayReplace, replace } from "./replacePod.ts";
+import { revertChange } from "./revertChange.ts";
 
 /** Returns true if this program has put the data on Raft, and no rollback has begun. */
 export function needsRaftValues(facts: StatusFacts): boolean {

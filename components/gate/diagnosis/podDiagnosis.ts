@@ -1,27 +1,27 @@
 // Diagnoses a single server pod.
-import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../text/text";
-import { docsPath, kubectl } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn } from "../derived/seal";
-import { crashingServer } from "./crashingServer";
-import { dataPlaceOf } from "./dataPlace";
-import { emptyServer, joiningServer } from "./emptyServer";
-import { evidenceOf, troubleOf } from "./evidence";
-import type { Finding } from "./finding";
-import { hangingServer, serverOnLostNode } from "./hangingServer";
-import { nextStartOf } from "./nextStart";
-import { serversToUnseal, showLog, unsealRemedy } from "./remedies";
-import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
-import { revertChange } from "./revertChange";
-import { silentServer } from "./silentServer";
-import { hasLanded, phaseIn } from "../derived/progress";
-import { waitsToJoin } from "../derived/raftStores";
-import { activePod } from "../read/server/readServers";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath, kubectl } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { unsealMethodIn } from "../derived/seal.ts";
+import { crashingServer } from "./crashingServer.ts";
+import { dataPlaceOf } from "./dataPlace.ts";
+import { emptyServer, joiningServer } from "./emptyServer.ts";
+import { evidenceOf, troubleOf } from "./evidence.ts";
+import type { Finding } from "./finding.ts";
+import { hangingServer, serverOnLostNode } from "./hangingServer.ts";
+import { nextStartOf } from "./nextStart.ts";
+import { serversToUnseal, showLog, unsealRemedy } from "./remedies.ts";
+import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod.ts";
+import { revertChange } from "./revertChange.ts";
+import { silentServer } from "./silentServer.ts";
+import { hasLanded, phaseIn } from "../derived/progress.ts";
+import { waitsToJoin } from "../derived/raftStores.ts";
+import { activePod } from "../read/server/readServers.ts";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {

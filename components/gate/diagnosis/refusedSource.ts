@@ -1,12 +1,12 @@
 // Recognises a server that this release does not migrate, whatever the user changes or decides.
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { refusalOf } from "../../openbao/sources";
-import { phaseOf } from "../../run/phase";
-import { server0 } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { dataPlaceOf } from "./dataPlace";
-import type { Diagnosis } from "./finding";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { refusalOf } from "../../openbao/sources.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { server0 } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { dataPlaceOf } from "./dataPlace.ts";
+import type { Diagnosis } from "./finding.ts";
 
 /** Adds the refusal to the diagnosis of a server whose migration has not begun. */
 export function withRefusal(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis {

@@ -1,19 +1,19 @@
 // The remedies that several states of the diagnosis share.
 import { isDeepStrictEqual } from "node:util";
-import { isEntryOf } from "../../cluster/journal";
-import { amount } from "../../text/text";
-import { kubectl, own, type Command } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { requestedRollbackMode } from "../../config/rollbackMode";
-import { baoInPod } from "../../openbao/tlsOptions";
-import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
-import { waitsToJoin } from "../derived/raftStores";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { activePod } from "../read/server/readServers";
-import type { Finding } from "./finding";
-import { describeKeyFile } from "../../openbao/keys/keyFile";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { amount } from "../../text/text.ts";
+import { kubectl, own, type Command } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { requestedRollbackMode } from "../../config/rollbackMode.ts";
+import { baoInPod } from "../../openbao/tlsOptions.ts";
+import { rollbackState, currentRollbackMode } from "../../run/rollbackState.ts";
+import { waitsToJoin } from "../derived/raftStores.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { activePod } from "../read/server/readServers.ts";
+import type { Finding } from "./finding.ts";
+import { describeKeyFile } from "../../openbao/keys/keyFile.ts";
 
 /** Returns true if the remedy is the command repair, which has to come before any stage or rollback. */
 export function needsRepair({ remedy }: Finding): boolean {

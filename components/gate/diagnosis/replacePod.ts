@@ -1,10 +1,10 @@
 // Decides when it is safe for a remedy to tell the user to delete a server's pod, and words those remedies.
-import type { PodView } from "../../cluster/readWorkload";
-import { kubectl } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { nextStartOf } from "./nextStart";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { kubectl } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { nextStartOf } from "./nextStart.ts";
 
 export function isOutdated({ statefulSet }: StatusFacts, { revision }: PodView): boolean {
   const wanted = valueOr(statefulSet, undefined)?.updateRevision ?? "";

@@ -1,27 +1,27 @@
 // Builds the instructions for reverting a change of the chart or its values that prevents the server from
 // opening its store. The instructions depend on the tool that applies the chart.
-import { clean } from "../../text/text";
-import { isAtLeast, versionNumbers } from "../../text/version";
-import { helm, own, rollback } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { hasFileStorage } from "../../openbao/lacksFileStorage";
-import { tagOf } from "../../openbao/imageTag";
-import { valueOr } from "../read/observed";
-import type { ServerRevision } from "../read/server/readRevisions";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { nextStartOf, type BrokenStart } from "./nextStart";
-import { moveFilesBack, selectStore } from "./selectStore";
-import { isTagOlder, oldestVersionFor, revisionsOn, servingVersion } from "./storeVersion";
-import { deliveryOf } from "../../release/deliveryOf";
-import { undoWhilePaused } from "../deliveries/argocd/pausedApplication";
-import { VALUES } from "../../chart/values";
-import { UNLESS_SHARED } from "../../release/deliveryAdvice";
-import { phaseIn } from "../derived/progress";
-import { keepFileStorage } from "./keepFileStorage";
-import { PEBBLEDB_CHART } from "../../chart/defaults";
-import { isEntryOf } from "../../cluster/journal";
-import { currentRollbackMode } from "../../run/rollbackState";
+import { clean } from "../../text/text.ts";
+import { isAtLeast, versionNumbers } from "../../text/version.ts";
+import { helm, own, rollback } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { hasFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { valueOr } from "../read/observed.ts";
+import type { ServerRevision } from "../read/server/readRevisions.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { nextStartOf, type BrokenStart } from "./nextStart.ts";
+import { moveFilesBack, selectStore } from "./selectStore.ts";
+import { isTagOlder, oldestVersionFor, revisionsOn, servingVersion } from "./storeVersion.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { undoWhilePaused } from "../deliveries/argocd/pausedApplication.ts";
+import { VALUES } from "../../chart/values.ts";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
+import { phaseIn } from "../derived/progress.ts";
+import { keepFileStorage } from "./keepFileStorage.ts";
+import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { currentRollbackMode } from "../../run/rollbackState.ts";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";

@@ -1,18 +1,18 @@
 // Diagnoses a second store. When the server config is switched to PebbleDB or Raft, the server starts empty
 // next to the old file storage, and a person or a tool may then initialise that empty store. It may also find an incomplete copy there.
-import { clean } from "../../text/text";
-import { docsPath, setConfig } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { newestProof } from "../../openbao/keys/unsealMethod";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Diagnosis } from "./finding";
-import { isSecondStore, neverHadFileStorage } from "./dataPlace";
-import { mayReplace, replace } from "./replacePod";
-import { revertChange } from "./revertChange";
-import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores";
-import { pod0, server0 } from "../derived/progress";
-import { storageName } from "../../openbao/sources";
+import { clean } from "../../text/text.ts";
+import { docsPath, setConfig } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { newestProof } from "../../openbao/keys/unsealMethod.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Diagnosis } from "./finding.ts";
+import { isSecondStore, neverHadFileStorage } from "./dataPlace.ts";
+import { mayReplace, replace } from "./replacePod.ts";
+import { revertChange } from "./revertChange.ts";
+import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores.ts";
+import { pod0, server0 } from "../derived/progress.ts";
+import { storageName } from "../../openbao/sources.ts";
 
 const DETAILS = "troubleshooting.md#the-empty-server-was-initialised";
 

@@ -1,13 +1,13 @@
 // Interprets the stores that were seen on the first server's volume: which one has the data, and where a database came from.
 import { posix } from "node:path";
-import { docsPath, kubectl, type Command } from "../../config/commands";
-import { tagOf } from "../../openbao/imageTag";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
-import { storageName } from "../../openbao/sources";
-import type { SeenStore } from "../../server/volumeStores";
-import { clean } from "../../text/text";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
+import { docsPath, kubectl, type Command } from "../../config/commands.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { storageName } from "../../openbao/sources.ts";
+import type { SeenStore } from "../../server/volumeStores.ts";
+import { clean } from "../../text/text.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
 
 /** OpenBao's guide to PebbleDB begins by moving the file storage into this subfolder. */
 export const GUIDE_FOLDER = "file";

@@ -1,18 +1,18 @@
 // Builds the instructions that lead a server to a store which its config or its version misses.
 import { posix } from "node:path";
-import { keepRest, VALUES } from "../../chart/values";
-import { kubectl } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { tagOf } from "../../openbao/imageTag";
-import { deliveryOf } from "../../release/deliveryOf";
-import { clean } from "../../text/text";
-import { isAtLeast } from "../../text/version";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { BrokenStart } from "./nextStart";
-import { GUIDE_FOLDER, seenStores } from "./seenStores";
-import { oldestVersionFor, revisionsOn, servingVersion } from "./storeVersion";
+import { keepRest, VALUES } from "../../chart/values.ts";
+import { kubectl } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { tagOf } from "../../openbao/imageTag.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { clean } from "../../text/text.ts";
+import { isAtLeast } from "../../text/version.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { BrokenStart } from "./nextStart.ts";
+import { GUIDE_FOLDER, seenStores } from "./seenStores.ts";
+import { oldestVersionFor, revisionsOn, servingVersion } from "./storeVersion.ts";
 
 /** Returns the changes of the Helm values with which the next pod opens the store. */
 export function selectStore(facts: StatusFacts, config: MigrationConfig, broken: BrokenStart): RemedyPart[] {

@@ -1,20 +1,20 @@
 // Diagnoses a server that is running but gives no usable answer. It may still serve its clients, so no
 // finding here claims that it is down, and a remedy restarts it only if its listeners have to change.
-import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { RATE_LIMIT_REMEDY } from "../../openbao/quota/rateLimited";
-import type { RequestFailure } from "../../openbao/requestFailure";
-import { shortList } from "../checks/check";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { moreTime } from "../unreadRemedy";
-import type { Finding } from "./finding";
-import { caRemedy, describeMixedTls, mixedTlsRemedy, restartForListeners } from "./listenerRemedies";
-import { admitPeers, describeDenial } from "../../openbao/config/proxyProtocol";
-import { deliveryOf } from "../../release/deliveryOf";
-import { showLog } from "./remedies";
-import { headlessService } from "../../chart/objects";
+import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { RATE_LIMIT_REMEDY } from "../../openbao/quota/rateLimited.ts";
+import type { RequestFailure } from "../../openbao/requestFailure.ts";
+import { shortList } from "../checks/check.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { moreTime } from "../unreadRemedy.ts";
+import type { Finding } from "./finding.ts";
+import { caRemedy, describeMixedTls, mixedTlsRemedy, restartForListeners } from "./listenerRemedies.ts";
+import { admitPeers, describeDenial } from "../../openbao/config/proxyProtocol.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { showLog } from "./remedies.ts";
+import { headlessService } from "../../chart/objects.ts";
 
 /**
  * Returns the finding for the way in which the request to the server failed.

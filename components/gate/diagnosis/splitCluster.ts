@@ -1,10 +1,10 @@
 // Diagnoses servers that belong to different Raft clusters, because somebody has initialised one that had lost its data.
-import { docsPath } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { raftStores } from "../derived/raftStores";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Finding } from "./finding";
-import { allHaveJoined } from "./lostQuorum";
+import { docsPath } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { raftStores } from "../derived/raftStores.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Finding } from "./finding.ts";
+import { allHaveJoined } from "./lostQuorum.ts";
 
 /** A sealed server reports no cluster id, so only the unsealed ones are compared. */
 export function splitCluster(facts: StatusFacts, config: MigrationConfig): Finding | undefined {

@@ -1,4 +1,4 @@
-import type { Row } from "../checks/check";
+import type { Row } from "../checks/check.ts";
 import {
   cutoverIsUnderWay,
   isDataMigrated,
@@ -6,9 +6,9 @@ import {
   sealIsChanging,
   server0,
   hasLanded,
-} from "../derived/progress";
-import type { ClusterState } from "../read/clusterState";
-import type { Diagnosis } from "./diagnosis";
+} from "../derived/progress.ts";
+import type { ClusterState } from "../read/clusterState.ts";
+import type { Diagnosis } from "./diagnosis.ts";
 
 /**
  * Returns the reason why a run may continue although the server is not healthy, or undefined if the run needs

@@ -1,15 +1,15 @@
 // Says which versions of OpenBao can open a store. No older version opens what 2.7 or a later one has served: on Raft
 // it is unsealed but never becomes active, and it does not know PebbleDB at all.
-import type { PodView } from "../../cluster/readWorkload";
-import { tagOf, versionIn } from "../../openbao/imageTag";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
-import type { SealStatus } from "../../openbao/openBaoStatus";
-import { showsNewerStore } from "../../server/failedSetup";
-import { compareVersions, isKnownToBeOlder, versionNumbers } from "../../text/version";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { ServerRevision } from "../read/server/readRevisions";
-import { troubleOf } from "./evidence";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { tagOf, versionIn } from "../../openbao/imageTag.ts";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import type { SealStatus } from "../../openbao/openBaoStatus.ts";
+import { showsNewerStore } from "../../server/failedSetup.ts";
+import { compareVersions, isKnownToBeOlder, versionNumbers } from "../../text/version.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { ServerRevision } from "../read/server/readRevisions.ts";
+import { troubleOf } from "./evidence.ts";
 
 const FIRST_WITHOUT_RETURN = "2.7";
 

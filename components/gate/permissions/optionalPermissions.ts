@@ -1,9 +1,9 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { MigrationConfig } from "../../config/configSchema";
-import { deliveryOf } from "../../release/deliveryOf";
-import { kubePermissions, type KubePermission } from "../../cluster/permission";
-import { PERMISSIONS } from "./permissions";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { kubePermissions, type KubePermission } from "../../cluster/permission.ts";
+import { PERMISSIONS } from "./permissions.ts";
 
 /** The permissions that are needed if Cilium is installed. */
 export const CILIUM_PERMISSIONS = kubePermissions(

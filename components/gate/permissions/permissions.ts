@@ -1,5 +1,5 @@
-import type { Stage } from "../../config/configSchema";
-import { CLUSTER, kubePermissions, type KubePermission } from "../../cluster/permission";
+import type { Stage } from "../../config/configSchema.ts";
+import { CLUSTER, kubePermissions, type KubePermission } from "../../cluster/permission.ts";
 
 /**
  * The exact Kubernetes permissions that the stages use. The preview checks them, so that a missing permission

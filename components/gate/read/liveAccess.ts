@@ -1,20 +1,20 @@
 // Connects to the cluster that a stack's config names, for the preflight gate and for the commands. Nothing
 // here depends on the Pulumi SDK.
-import { awaitCredentials } from "../../cluster/credentialPlugin";
-import { loadKubeConfig, kubeReader, type KubeReader } from "../../cluster/kubeClient";
-import { clean } from "../../text/text";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { OpenBao, StatusClient } from "../../openbao/openBaoClient";
-import { locateRelease, renderedName } from "../../release/locateRelease";
-import { fileSizes } from "../../server/reviewerTokens";
-import { readJournalOf } from "../../run/releaseJournal";
-import { withNamedRollbackMode } from "../../run/rollbackState";
-import { volumeSearch } from "../../server/volumeStores";
-import type { ClusterAccess } from "./clusterState";
-import { observe } from "./observed";
-import { proveTarget } from "../../access/provenTarget";
-import { serverClient, statusClient } from "../../access/serverClients";
-import { readOnlyServer } from "../../access/underLease";
+import { awaitCredentials } from "../../cluster/credentialPlugin.ts";
+import { loadKubeConfig, kubeReader, type KubeReader } from "../../cluster/kubeClient.ts";
+import { clean } from "../../text/text.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { OpenBao, StatusClient } from "../../openbao/openBaoClient.ts";
+import { locateRelease, renderedName } from "../../release/locateRelease.ts";
+import { fileSizes } from "../../server/reviewerTokens.ts";
+import { readJournalOf } from "../../run/releaseJournal.ts";
+import { withNamedRollbackMode } from "../../run/rollbackState.ts";
+import { volumeSearch } from "../../server/volumeStores.ts";
+import type { ClusterAccess } from "./clusterState.ts";
+import { observe } from "./observed.ts";
+import { proveTarget } from "../../access/provenTarget.ts";
+import { serverClient, statusClient } from "../../access/serverClients.ts";
+import { readOnlyServer } from "../../access/underLease.ts";
 
 /**
  * Runs `read` against the cluster of the kubeconfig, and then closes all connections, because an open

@@ -1,8 +1,8 @@
-import { KubeError } from "../../cluster/kubeClient";
-import { isBusy, OpenBaoUnreachable } from "../../openbao/openBaoClient";
-import { RateLimited } from "../../openbao/quota/rateLimited";
-import { setReadTimeout } from "../../cluster/link/retryAfter";
-import { clean } from "../../text/text";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { isBusy, OpenBaoUnreachable } from "../../openbao/openBaoClient.ts";
+import { RateLimited } from "../../openbao/quota/rateLimited.ts";
+import { setReadTimeout } from "../../cluster/link/retryAfter.ts";
+import { clean } from "../../text/text.ts";
 
 /** A value that was read from the cluster or another source, or the reason why it could not be read. */
 export type Observed<T> =

@@ -1,11 +1,11 @@
-import { migrationMethod } from "../../config/migrationMethod";
-import { findLostEdits, type EditReview } from "../../release/edits/lostEdits";
-import { findOverriddenValues } from "../../release/edits/overriddenValues";
-import type { Release } from "../../release/release";
-import type { Obstacle } from "../../run/step";
-import { known, type Observed } from "./observed";
-import type { Reader } from "./reader";
-import type { ServerAnswers } from "./server/readServers";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import { findLostEdits, type EditReview } from "../../release/edits/lostEdits.ts";
+import { findOverriddenValues } from "../../release/edits/overriddenValues.ts";
+import type { Release } from "../../release/release.ts";
+import type { Obstacle } from "../../run/step.ts";
+import { known, type Observed } from "./observed.ts";
+import type { Reader } from "./reader.ts";
+import type { ServerAnswers } from "./server/readServers.ts";
 
 export interface EditsView extends EditReview {
   /** Describes a post-renderer that overrides the migration's Helm values. A rollback does not depend on them. */

@@ -1,13 +1,13 @@
-import { hasValuesRecord } from "../../release/values/originalValues";
-import { effectiveValues, type LastApply, type Release } from "../../release/release";
-import { clean } from "../../text/text";
-import { at, textAt } from "../../cluster/fields";
-import { isMarked } from "../../release/pause/pauseRecord";
-import { serviceValuesIn } from "../../release/values/serviceValues";
-import { helmReleaseView, type HelmReleaseView } from "../deliveries/flux/helmReleaseView";
-import { modeOf, type ChartMode } from "../../chart/modes";
-import { valueIn, VALUES } from "../../chart/values";
-import { standaloneConfig } from "../../openbao/config/targetValues";
+import { hasValuesRecord } from "../../release/values/originalValues.ts";
+import { effectiveValues, type LastApply, type Release } from "../../release/release.ts";
+import { clean } from "../../text/text.ts";
+import { at, textAt } from "../../cluster/fields.ts";
+import { isMarked } from "../../release/pause/pauseRecord.ts";
+import { serviceValuesIn } from "../../release/values/serviceValues.ts";
+import { helmReleaseView, type HelmReleaseView } from "../deliveries/flux/helmReleaseView.ts";
+import { modeOf, type ChartMode } from "../../chart/modes.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
+import { standaloneConfig } from "../../openbao/config/targetValues.ts";
 
 /**
  * A Helm value together with its YAML type. The type matters, because the chart renders 3 replicas if the

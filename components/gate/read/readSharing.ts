@@ -1,14 +1,14 @@
-import { readLiveInstallation } from "../../release/liveInstallation";
-import { committedPaths, findSharedFiles, type FileSharing } from "../../checkout/sharedFiles";
-import { textAt } from "../../cluster/fields";
-import { migrationMethod } from "../../config/migrationMethod";
-import { LandRefusal } from "../../run/landRefusal";
-import { known, notKnown, type Observed } from "./observed";
-import type { Reader } from "./reader";
-import type { MigrationConfig } from "../../config/configSchema";
-import { hardenedValues, wholePaths } from "../../openbao/config/hardenedValues";
-import { ServerConfigError } from "../../openbao/config/hclTokens";
-import { readSeal } from "../../steps/harden/wantedSeal";
+import { readLiveInstallation } from "../../release/liveInstallation.ts";
+import { committedPaths, findSharedFiles, type FileSharing } from "../../checkout/sharedFiles.ts";
+import { textAt } from "../../cluster/fields.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import { LandRefusal } from "../../run/landRefusal.ts";
+import { known, notKnown, type Observed } from "./observed.ts";
+import type { Reader } from "./reader.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { hardenedValues, wholePaths } from "../../openbao/config/hardenedValues.ts";
+import { ServerConfigError } from "../../openbao/config/hclTokens.ts";
+import { readSeal } from "../../steps/harden/wantedSeal.ts";
 
 /** The timeout for the search, as a multiple of the normal read timeout, because it may parse a large repository. */
 const SEARCH_TIMEOUT_FACTOR = 12;

@@ -1,26 +1,26 @@
 // Reads the part of the cluster state that the diagnosis and the status report need. The commands `init` and
 // `status` read only this part.
-import { currentEntries } from "../../cluster/journal";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { leasePath } from "../../cluster/lease";
-import { podsPath, statefulSetsPath } from "../../cluster/paths";
-import { podView, statefulSetView } from "../../cluster/readWorkload";
-import type { MigrationConfig } from "../../config/configSchema";
-import { migrationMethod } from "../../config/migrationMethod";
-import { renderedStorage } from "../../release/liveRelease";
-import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
-import { located } from "./liveAccess";
-import { valueOr, mapObserved } from "./observed";
-import { readApplication } from "../deliveries/argocd/readApplication";
-import { readActiveEndpoints } from "./readCluster";
-import { leaseView } from "./cluster/readLease";
-import { serviceView } from "./raft/readNetwork";
-import { readEach } from "./server/readServers";
-import { readSymptoms } from "./server/readSymptoms";
-import { claimView } from "./storage/readStorage";
-import { readUnsealers } from "./workloads/readUnsealers";
-import { readReleaseJournal } from "../../run/releaseJournal";
-import { configMapName } from "../../chart/objects";
+import { currentEntries } from "../../cluster/journal.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { leasePath } from "../../cluster/lease.ts";
+import { podsPath, statefulSetsPath } from "../../cluster/paths.ts";
+import { podView, statefulSetView } from "../../cluster/readWorkload.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { migrationMethod } from "../../config/migrationMethod.ts";
+import { renderedStorage } from "../../release/liveRelease.ts";
+import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState.ts";
+import { located } from "./liveAccess.ts";
+import { valueOr, mapObserved } from "./observed.ts";
+import { readApplication } from "../deliveries/argocd/readApplication.ts";
+import { readActiveEndpoints } from "./readCluster.ts";
+import { leaseView } from "./cluster/readLease.ts";
+import { serviceView } from "./raft/readNetwork.ts";
+import { readEach } from "./server/readServers.ts";
+import { readSymptoms } from "./server/readSymptoms.ts";
+import { claimView } from "./storage/readStorage.ts";
+import { readUnsealers } from "./workloads/readUnsealers.ts";
+import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { configMapName } from "../../chart/objects.ts";
 
 export type StatusFacts = Pick<
   ClusterState,

@@ -1,17 +1,17 @@
 // Reads what may still be to do after stage land. It writes nothing, and needs no OpenBao token.
-import { textAt } from "../../cluster/fields";
-import { type JournalEntry } from "../../cluster/journal";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
-import { findKeySecret } from "../../openbao/keys/keySecret";
-import type { SyncOwner } from "../../release/argocd/argoApplications";
-import { readSyncOwners } from "../deliveries/argocd/readApplication";
-import { readMonitoring, type MonitoringView } from "./monitoring/readMonitoring";
-import { type Observed } from "./observed";
-import type { Reader } from "./reader";
-import { readVolumeUsers, type VolumeUsersView } from "./volumeUsers/readVolumeUsers";
-import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
+import { textAt } from "../../cluster/fields.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { findKeySecret } from "../../openbao/keys/keySecret.ts";
+import type { SyncOwner } from "../../release/argocd/argoApplications.ts";
+import { readSyncOwners } from "../deliveries/argocd/readApplication.ts";
+import { readMonitoring, type MonitoringView } from "./monitoring/readMonitoring.ts";
+import type { Observed } from "./observed.ts";
+import type { Reader } from "./reader.ts";
+import { readVolumeUsers, type VolumeUsersView } from "./volumeUsers/readVolumeUsers.ts";
+import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers.ts";
 
 export interface TaskFacts {
   readonly monitoring: Observed<MonitoringView | undefined>;

@@ -1,18 +1,18 @@
 // Reads what the advice on an upgrade of OpenBao depends on. It writes nothing, and needs no OpenBao token.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { MigrationConfig } from "../../config/configSchema";
-import { configBlocks, field } from "../../openbao/config/configBlocks";
-import { readAdditionalConfig } from "../../openbao/config/configFiles";
-import { logsInConfig } from "../../openbao/neededFiles";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import type { ChartSource } from "../../release/upgradeAdvice";
-import { detectWrapper } from "../../release/values/wrapperChart";
-import { serverConfig } from "../../server/renderedConfig";
-import { readStatefulSet } from "../../server/serverPods";
-import { readApplicationSource } from "../deliveries/argocd/readApplication";
-import { valueOr, type Observed } from "./observed";
-import type { Reader } from "./reader";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { configBlocks, field } from "../../openbao/config/configBlocks.ts";
+import { readAdditionalConfig } from "../../openbao/config/configFiles.ts";
+import { logsInConfig } from "../../openbao/neededFiles.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import type { ChartSource } from "../../release/upgradeAdvice.ts";
+import { detectWrapper } from "../../release/values/wrapperChart.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { readApplicationSource } from "../deliveries/argocd/readApplication.ts";
+import { valueOr, type Observed } from "./observed.ts";
+import type { Reader } from "./reader.ts";
 
 /** What the server's config files use. */
 export interface ConfigUse {

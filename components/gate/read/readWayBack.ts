@@ -1,9 +1,9 @@
-import { requestedRollbackMode } from "../../config/rollbackMode";
-import type { Release } from "../../release/release";
-import type { Obstacle } from "../../run/step";
-import { findWayBack } from "../../steps/rollback/wayBack";
-import { known, type Observed } from "./observed";
-import type { Reader } from "./reader";
+import { requestedRollbackMode } from "../../config/rollbackMode.ts";
+import type { Release } from "../../release/release.ts";
+import type { Obstacle } from "../../run/step.ts";
+import { findWayBack } from "../../steps/rollback/wayBack.ts";
+import { known, type Observed } from "./observed.ts";
+import type { Reader } from "./reader.ts";
 
 /** What a rollback to file storage will apply. The server config is left out, because it can contain a credential. */
 export interface WayBackView {

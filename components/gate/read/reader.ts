@@ -1,6 +1,6 @@
-import type { MigrationConfig } from "../../config/configSchema";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { Observed } from "./observed";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { Observed } from "./observed.ts";
 
 /**
  * The context that each reader of the cluster gets: the config, the timeouts, and `read`, which runs one

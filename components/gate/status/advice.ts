@@ -1,25 +1,25 @@
 // Chooses the command that the user should run next, based on the journal and the diagnosis of the server.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import type { EveryStep, MergeRequest } from "../../cluster/stepFacts";
-import { clean } from "../../text/text";
-import { docsPath, own, rollback, type Command } from "../../config/commands";
-import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
-import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode";
-import { isRolledBack, methodRefusal, rollbackState, currentRollbackMode } from "../../run/rollbackState";
-import type { Diagnosis } from "../diagnosis/diagnosis";
-import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies";
-import { repeatsForMoreNodes } from "../../run/growth";
-import { diagnosePod } from "../diagnosis/podDiagnosis";
-import { refusalText } from "../diagnosis/refusedSource";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn } from "../derived/seal";
-import { describeKeyFile } from "../../openbao/keys/keyFile";
-import { mergeInstructions } from "../../run/awaitedMerge";
-import { isFirstClaimReplaced } from "../derived/replacedVolume";
-import { hasLanded, isBackOnFileStorage, followersHaveJoined } from "../derived/progress";
-import { describeOtherMigration, neighboursPage } from "../derived/neighbours";
-import { allowsRestart } from "./unfinished";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { EveryStep, MergeRequest } from "../../cluster/stepFacts.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath, own, rollback, type Command } from "../../config/commands.ts";
+import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
+import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode.ts";
+import { isRolledBack, methodRefusal, rollbackState, currentRollbackMode } from "../../run/rollbackState.ts";
+import type { Diagnosis } from "../diagnosis/diagnosis.ts";
+import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies.ts";
+import { repeatsForMoreNodes } from "../../run/growth.ts";
+import { diagnosePod } from "../diagnosis/podDiagnosis.ts";
+import { refusalText } from "../diagnosis/refusedSource.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { unsealMethodIn } from "../derived/seal.ts";
+import { describeKeyFile } from "../../openbao/keys/keyFile.ts";
+import { mergeInstructions } from "../../run/awaitedMerge.ts";
+import { isFirstClaimReplaced } from "../derived/replacedVolume.ts";
+import { hasLanded, isBackOnFileStorage, followersHaveJoined } from "../derived/progress.ts";
+import { describeOtherMigration, neighboursPage } from "../derived/neighbours.ts";
+import { allowsRestart } from "./unfinished.ts";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
 export interface Advice {

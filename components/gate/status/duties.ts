@@ -1,14 +1,14 @@
 // What the user must do once the migration is permanent. The `stage` command, the stack's outputs and the report
 // all take the text from here.
-import { valuesFileOf } from "../../checkout/landPlan";
-import { own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { describeKeyFile } from "../../openbao/keys/keyFile";
-import { deliveryOf } from "../../release/deliveryOf";
-import type { Advice } from "./advice";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn, sharesWereDistributed } from "../derived/seal";
-import type { ClusterState } from "../read/clusterState";
+import { valuesFileOf } from "../../checkout/landPlan.ts";
+import { own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { describeKeyFile } from "../../openbao/keys/keyFile.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { Advice } from "./advice.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { unsealMethodIn, sharesWereDistributed } from "../derived/seal.ts";
+import type { ClusterState } from "../read/clusterState.ts";
 
 export const DUTIES_TITLE = "What you must do from now on";
 

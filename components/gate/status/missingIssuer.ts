@@ -1,10 +1,10 @@
 // Tells the user how to restore the issuer of identity tokens, if a run has ended without doing that.
-import { issuerCommands } from "../../openbao/issuer";
-import { pendingIssuers } from "../../run/issuerRecord";
-import { phaseIn } from "../derived/progress";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import type { Advice } from "./advice";
+import { issuerCommands } from "../../openbao/issuer.ts";
+import { pendingIssuers } from "../../run/issuerRecord.ts";
+import { phaseIn } from "../derived/progress.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import type { Advice } from "./advice.ts";
 
 /** @param isServed whether OpenBao is available, or null if that is not known */
 export function missingIssuerAdvice(facts: StatusFacts, isServed: boolean | null): Advice | undefined {

@@ -1,22 +1,22 @@
 // Lists what the user still has to do once after stage land. Each task follows from the cluster, and so disappears when
 // it is done. The last screen, the stack's outputs and the report all take the list from here, and put the task of
 // upgradeTask.ts in front of it.
-import { currentEntries, isEntryOf, lastDone } from "../../cluster/journal";
-import { docsPath, own, type Place } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import { remedyLines, type RemedyPart } from "../../config/remedy";
-import { readReleaseJournal } from "../../run/releaseJournal";
-import { prose } from "../../text/prose";
-import { clean } from "../../text/text";
-import { MONITORS_CHECK } from "../checks/cluster/alertChecks";
-import { unscrapedServers } from "../checks/cluster/monitorFinding";
-import { VOLUME_USERS_CHECK } from "../checks/storage/volumeUserChecks";
-import { readerWith, type ReadAccess } from "../read/clusterState";
-import { valueOr, type Observed } from "../read/observed";
-import { readRemainingCopies } from "../read/storage/readRemainingCopies";
-import { volumeFindings } from "../read/volumeUsers/volumeFindings";
-import { readTaskFacts, type TaskFacts } from "../read/readTaskFacts";
-import { waiverOf } from "../waivers";
+import { currentEntries, isEntryOf, lastDone } from "../../cluster/journal.ts";
+import { docsPath, own, type Place } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { remedyLines, type RemedyPart } from "../../config/remedy.ts";
+import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { prose } from "../../text/prose.ts";
+import { clean } from "../../text/text.ts";
+import { MONITORS_CHECK } from "../checks/cluster/alertChecks.ts";
+import { unscrapedServers } from "../checks/cluster/monitorFinding.ts";
+import { VOLUME_USERS_CHECK } from "../checks/storage/volumeUserChecks.ts";
+import { readerWith, type ReadAccess } from "../read/clusterState.ts";
+import { valueOr, type Observed } from "../read/observed.ts";
+import { readRemainingCopies } from "../read/storage/readRemainingCopies.ts";
+import { volumeFindings } from "../read/volumeUsers/volumeFindings.ts";
+import { readTaskFacts, type TaskFacts } from "../read/readTaskFacts.ts";
+import { waiverOf } from "../waivers.ts";
 
 export const TASKS_TITLE = "Still to do";
 

@@ -1,11 +1,11 @@
 // Works out the status of the migration and the next command to run. The `status` command and the preflight
 // gate's report both use it.
-import { type JournalEntry } from "../../cluster/journal";
-import { clean } from "../../text/text";
-import { commandLine, type Place } from "../../config/commands";
-import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema";
-import { programVersion } from "../../config/programVersion";
-import { remedyText } from "../../config/remedy";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import { clean } from "../../text/text.ts";
+import { commandLine, type Place } from "../../config/commands.ts";
+import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
+import { programVersion } from "../../config/programVersion.ts";
+import { remedyText } from "../../config/remedy.ts";
 import {
   awaitedMerge,
   nextAdvice,
@@ -14,24 +14,24 @@ import {
   WRITE_REPORT,
   pendingManualAction,
   type Advice,
-} from "./advice";
-import { availabilityOf, type Availability } from "../availability/availability";
-import { staleReadsOf, type StaleReads } from "../availability/staleReads";
-import { diagnose, type Diagnosis } from "../diagnosis/diagnosis";
-import { needsRepair } from "../diagnosis/remedies";
-import { missingActiveLabel } from "../diagnosis/earlyValues";
-import { dutiesAfterLand } from "./duties";
-import { repeatsForMoreNodes } from "../../run/growth";
-import { NO_CONTEXT } from "../read/liveAccess";
-import { valueOr } from "../read/observed";
-import { isHeld } from "../read/cluster/readLease";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase";
-import { phaseIn } from "../derived/progress";
-import { chartInLabels, type ChartVersion } from "../../chart/chartVersion";
-import type { OpenTask } from "./openTasks";
-import { missingIssuerAdvice } from "./missingIssuer";
-import { unfinishedChanges } from "./unfinished";
+} from "./advice.ts";
+import { availabilityOf, type Availability } from "../availability/availability.ts";
+import { staleReadsOf, type StaleReads } from "../availability/staleReads.ts";
+import { diagnose, type Diagnosis } from "../diagnosis/diagnosis.ts";
+import { needsRepair } from "../diagnosis/remedies.ts";
+import { missingActiveLabel } from "../diagnosis/earlyValues.ts";
+import { dutiesAfterLand } from "./duties.ts";
+import { repeatsForMoreNodes } from "../../run/growth.ts";
+import { NO_CONTEXT } from "../read/liveAccess.ts";
+import { valueOr } from "../read/observed.ts";
+import { isHeld } from "../read/cluster/readLease.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase.ts";
+import { phaseIn } from "../derived/progress.ts";
+import { chartInLabels, type ChartVersion } from "../../chart/chartVersion.ts";
+import type { OpenTask } from "./openTasks.ts";
+import { missingIssuerAdvice } from "./missingIssuer.ts";
+import { unfinishedChanges } from "./unfinished.ts";
 
 /** The Pulumi stack, and the Kubernetes context that the stack's config or the kubeconfig selects. */
 export interface Target {

@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from "node:util";
-import { clean } from "../../text/text";
-import { commandLine, docsPath, type Place } from "../../config/commands";
-import { remedyLines } from "../../config/remedy";
-import type { Advice } from "./advice";
-import { availabilitySentences } from "../availability/availability";
-import type { StaleReads } from "../availability/staleReads";
-import type { Diagnosis } from "../diagnosis/diagnosis";
-import { DUTIES_TITLE } from "./duties";
-import { taskLines } from "./openTasks";
-import { placeOf, type ServerStatus, type Status } from "./status";
-import { stepTitle } from "../../run/stepTitles";
-import { COLUMNS, prose, type Paint } from "../../text/prose";
+import { clean } from "../../text/text.ts";
+import { commandLine, docsPath, type Place } from "../../config/commands.ts";
+import { remedyLines } from "../../config/remedy.ts";
+import type { Advice } from "./advice.ts";
+import { availabilitySentences } from "../availability/availability.ts";
+import type { StaleReads } from "../availability/staleReads.ts";
+import type { Diagnosis } from "../diagnosis/diagnosis.ts";
+import { DUTIES_TITLE } from "./duties.ts";
+import { taskLines } from "./openTasks.ts";
+import { placeOf, type ServerStatus, type Status } from "./status.ts";
+import { stepTitle } from "../../run/stepTitles.ts";
+import { COLUMNS, prose, type Paint } from "../../text/prose.ts";
 
 const PLAIN: Paint = (_, text) => text;
 

@@ -1,17 +1,17 @@
 // Finds what an interrupted command, or a change of the Helm values, has left unfinished on servers that work.
-import { isForward } from "../../cluster/journal";
-import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../text/text";
-import { reaches, type MigrationConfig } from "../../config/configSchema";
-import { SELF_HEAL_ANNOTATION } from "../../release/external/selfHeal";
-import { isDone, phaseOf } from "../../run/phase";
-import { LEADER_ONLY_ANNOTATION } from "../../server/leaderOnly";
-import { nextStartOf } from "../diagnosis/nextStart";
-import { isOutdated } from "../diagnosis/replacePod";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { awaitsMigration } from "../derived/raftSource";
-import { sealOf } from "../derived/seal";
+import { isForward } from "../../cluster/journal.ts";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { clean } from "../../text/text.ts";
+import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
+import { SELF_HEAL_ANNOTATION } from "../../release/external/selfHeal.ts";
+import { isDone, phaseOf } from "../../run/phase.ts";
+import { LEADER_ONLY_ANNOTATION } from "../../server/leaderOnly.ts";
+import { nextStartOf } from "../diagnosis/nextStart.ts";
+import { isOutdated } from "../diagnosis/replacePod.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { awaitsMigration } from "../derived/raftSource.ts";
+import { sealOf } from "../derived/seal.ts";
 
 /** Returns false before a migration, and while it or a rollback decides when the pods restart. */
 export function allowsRestart(facts: StatusFacts, config: MigrationConfig): boolean {

@@ -1,15 +1,15 @@
 // Says what this store and its config use that OpenBao 2.7 no longer includes, and what is not known about that.
 import { posix } from "node:path";
-import { serverContainer } from "../../cluster/serverContainer";
-import type { StoreUse } from "../../cluster/stepFacts";
-import { docsPath } from "../../config/commands";
-import { placeOf } from "../../jobs/pathPlace";
-import { describeMounts } from "../../openbao/differences/differences";
-import { CURRENT_MINOR } from "../../openbao/upgrade/releases";
-import { isOnImageVolume } from "../../openbao/upgrade/storeUse";
-import { clean } from "../../text/text";
-import { valueOr } from "../read/observed";
-import type { UpgradeFacts } from "../read/readUpgradeFacts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import type { StoreUse } from "../../cluster/stepFacts.ts";
+import { docsPath } from "../../config/commands.ts";
+import { placeOf } from "../../jobs/pathPlace.ts";
+import { describeMounts } from "../../openbao/differences/differences.ts";
+import { CURRENT_MINOR } from "../../openbao/upgrade/releases.ts";
+import { isOnImageVolume } from "../../openbao/upgrade/storeUse.ts";
+import { clean } from "../../text/text.ts";
+import { valueOr } from "../read/observed.ts";
+import type { UpgradeFacts } from "../read/readUpgradeFacts.ts";
 
 /** The seals that 2.6 has both built in and as plugins, and 2.7 only as plugins. */
 const PLUGIN_SEALS: readonly string[] = [

@@ -1,14 +1,14 @@
 // The first open task after stage land: the upgrade to a version of OpenBao that gets security fixes.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { chartIn, CURRENT_CHART, CURRENT_POD_MANAGEMENT } from "../../chart/chartVersion";
-import { VALUES } from "../../chart/values";
-import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import { serverContainer } from "../../cluster/serverContainer";
-import { docsPath, own } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { describeMounts } from "../../openbao/differences/differences";
-import { tagOf, versionIn } from "../../openbao/imageTag";
+import { chartIn, CURRENT_CHART, CURRENT_POD_MANAGEMENT } from "../../chart/chartVersion.ts";
+import { VALUES } from "../../chart/values.ts";
+import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { docsPath, own } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { describeMounts } from "../../openbao/differences/differences.ts";
+import { tagOf, versionIn } from "../../openbao/imageTag.ts";
 import {
   CURRENT_MINOR,
   CURRENT_RELEASE,
@@ -18,17 +18,17 @@ import {
   nextImage,
   renewalWarning,
   type NextImage,
-} from "../../openbao/upgrade/releases";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import { readReleaseJournal } from "../../run/releaseJournal";
-import { clean } from "../../text/text";
-import { compareVersions, isAtLeast } from "../../text/version";
-import { readerWith, type ReadAccess } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import type { StatusFacts } from "../read/readStatusFacts";
-import { readUpgradeFacts } from "../read/readUpgradeFacts";
-import type { OpenTask } from "./openTasks";
-import { sealsWithoutPlugin, upgradeObstacles, type UpgradeState } from "./upgradeObstacles";
+} from "../../openbao/upgrade/releases.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { clean } from "../../text/text.ts";
+import { compareVersions, isAtLeast } from "../../text/version.ts";
+import { readerWith, type ReadAccess } from "../read/clusterState.ts";
+import { valueOr } from "../read/observed.ts";
+import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { readUpgradeFacts } from "../read/readUpgradeFacts.ts";
+import type { OpenTask } from "./openTasks.ts";
+import { sealsWithoutPlugin, upgradeObstacles, type UpgradeState } from "./upgradeObstacles.ts";
 
 const PAGE = "day-after.md#upgrade-openbao";
 const REASON = "2.6 and older get no security fixes";

@@ -2,14 +2,14 @@
 // a container without them, unless a LimitRange supplies defaults. The published Roles cannot read LimitRanges, so
 // dry runs find out what is needed.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { dryRun, exceedsQuota } from "../../cluster/dryRun";
-import { bytesOf, labelsAt } from "../../cluster/fields";
-import { KubeError, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { serverContainer } from "../../cluster/serverContainer";
-import type { StepInput } from "../../run/stepInput";
-import { withImageUser } from "../podSecurity";
-import { probeClient, type Resources } from "../probePods";
+import { dryRun, exceedsQuota } from "../../cluster/dryRun.ts";
+import { bytesOf, labelsAt } from "../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import type { StepInput } from "../../run/stepInput.ts";
+import { withImageUser } from "../podSecurity.ts";
+import { probeClient, type Resources } from "../probePods.ts";
 
 type Settings = Pick<StepInput, "namespace" | "jobResources">;
 type Amounts = Readonly<Record<string, string | undefined>>;

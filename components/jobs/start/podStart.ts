@@ -1,12 +1,12 @@
 // Reports a pod of this program that does not start, with Kubernetes' events about it.
 import type { V1Job, V1Pod } from "@kubernetes/client-node";
-import { describeLastState, KubeError, podEventsHint } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
-import { docsPath } from "../../config/commands";
-import type { Remedy } from "../../config/remedy";
-import type { StepContext } from "../../run/step";
-import { describeWarnings, readPodWarnings } from "./podWarnings";
+import { describeLastState, KubeError, podEventsHint } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { docsPath } from "../../config/commands.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import type { StepContext } from "../../run/step.ts";
+import { describeWarnings, readPodWarnings } from "./podWarnings.ts";
 
 /** Seconds that a Job's pod may take to start before the program logs what delays it. */
 const PENDING_SECONDS = 30;

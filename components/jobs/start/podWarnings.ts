@@ -1,9 +1,9 @@
 // Reads the warning events that explain why a pod does not start or keep running.
 import type { CoreV1Event, V1Pod } from "@kubernetes/client-node";
-import { KubeError, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import { containsCredential } from "../../openbao/config/targetValues";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import { containsCredential } from "../../openbao/config/targetValues.ts";
 
 const MOVE_MS = 90_000;
 const SHOWN_WARNINGS = 3;

@@ -1,9 +1,9 @@
 // On Raft, a transit mount keeps a key in its cache although the transaction that should have stored the key has
 // failed. Whatever that key encrypts cannot be decrypted after the next change of leader. The setting disable_cache
 // prevents this (docs/raft-differences.md).
-import { isAtLeast } from "../../text/version";
-import type { ServerConfig } from "./configBlocks";
-import { topLevelFlag } from "./topLevelFlag";
+import { isAtLeast } from "../../text/version.ts";
+import type { ServerConfig } from "./configBlocks.ts";
+import { topLevelFlag } from "./topLevelFlag.ts";
 
 export const DISABLE_CACHE = "disable_cache";
 

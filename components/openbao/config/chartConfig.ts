@@ -1,9 +1,9 @@
-import { isMap, parsedConfig, type ServerConfig } from "./configBlocks";
-import { raftConfig } from "./raftConfig";
-import type { RaftConfigOptions } from "./retryJoin";
-import { serverConfigError } from "./serverConfig";
-import { takesConfigAsMap } from "../../chart/modes";
-import { VALUES } from "../../chart/values";
+import { isMap, parsedConfig, type ServerConfig } from "./configBlocks.ts";
+import { raftConfig } from "./raftConfig.ts";
+import type { RaftConfigOptions } from "./retryJoin.ts";
+import { serverConfigError } from "./serverConfig.ts";
+import { takesConfigAsMap } from "../../chart/modes.ts";
+import { VALUES } from "../../chart/values.ts";
 
 /**
  * The minimum number of retry_join blocks. A config for a single node also gets this many, so that replicas

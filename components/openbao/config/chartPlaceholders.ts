@@ -1,10 +1,10 @@
 // Handles placeholders such as HOSTNAME in audit blocks. The chart replaces them with each pod's own values,
 // anywhere in the server config. The server compares its audit blocks with the stored audit devices, so the
 // blocks must be identical in every pod.
-import { configBlocks, type ServerConfig } from "./configBlocks";
-import { hclItems } from "./hclBlocks";
-import { keyName } from "./hclLiteral";
-import { serverConfigError } from "./serverConfig";
+import { configBlocks, type ServerConfig } from "./configBlocks.ts";
+import { hclItems } from "./hclBlocks.ts";
+import { keyName } from "./hclLiteral.ts";
+import { serverConfigError } from "./serverConfig.ts";
 
 const HOSTNAME_PLACEHOLDER = "HOSTNAME";
 const PLACEHOLDERS = [

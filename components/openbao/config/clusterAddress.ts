@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
-import { isLoopback } from "../../cluster/environmentProxy";
-import { field, type ConfigBlock, type ServerConfig } from "./configBlocks";
-import { Templated } from "./hclLiteral";
-import { apiListener, listenerPort, serverConfigError, tcpListeners } from "./serverConfig";
+import { isLoopback } from "../../cluster/environmentProxy.ts";
+import { field, type ConfigBlock, type ServerConfig } from "./configBlocks.ts";
+import { Templated } from "./hclLiteral.ts";
+import { apiListener, listenerPort, serverConfigError, tcpListeners } from "./serverConfig.ts";
 
 /** The server's default when a listener has no address. */
 const DEFAULT_ADDRESS = "127.0.0.1:8200";

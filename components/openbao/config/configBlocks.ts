@@ -1,7 +1,7 @@
 import { parseDocument } from "yaml";
-import { hclItems, type HclObject } from "./hclBlocks";
-import { keyName, plainObject } from "./hclLiteral";
-import { hclSyntaxError, lineAt, ServerConfigError } from "./hclTokens";
+import { hclItems, type HclObject } from "./hclBlocks.ts";
+import { keyName, plainObject } from "./hclLiteral.ts";
+import { hclSyntaxError, lineAt, ServerConfigError } from "./hclTokens.ts";
 
 /** A server config in one of the forms that the Helm chart accepts: HCL text, JSON text, or a map. */
 export type ServerConfig = string | object;

@@ -2,11 +2,11 @@
 // built from the ConfigMap, and appends `server.extraArgs`. If those arguments contain `-config=...`, the
 // server merges several files, and the last storage block wins.
 import { posix } from "node:path";
-import { at, listAt, textAt, textsAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { serverContainer } from "../../cluster/serverContainer";
-import { ownVolumes, type OwnVolume } from "./volumePaths";
+import { at, listAt, textAt, textsAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { ownVolumes, type OwnVolume } from "./volumePaths.ts";
 
 /** A config file that the server is started with in addition to the chart's own file. */
 export interface ConfigFile {

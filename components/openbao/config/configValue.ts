@@ -1,7 +1,7 @@
 // Turns a server config that the chart has rendered back into a Helm value.
-import { parsedConfig, type ServerConfig } from "./configBlocks";
-import { isSameConfig } from "./sameConfig";
-import { serverConfigError } from "./serverConfig";
+import { parsedConfig, type ServerConfig } from "./configBlocks.ts";
+import { isSameConfig } from "./sameConfig.ts";
+import { serverConfigError } from "./serverConfig.ts";
 
 /**
  * Charts up to 0.7.0 put this line before every config that is text, and OpenBao refuses a setting that appears

@@ -1,9 +1,9 @@
-import { cacheSetting } from "./cacheSetting";
-import { field, type ServerConfig } from "./configBlocks";
-import { ServerConfigError } from "./hclTokens";
-import type { RaftTuning } from "./retryJoin";
-import { storageBlock } from "./serverConfig";
-import { standbyReadsSetting } from "./standbyReads";
+import { cacheSetting } from "./cacheSetting.ts";
+import { field, type ServerConfig } from "./configBlocks.ts";
+import { ServerConfigError } from "./hclTokens.ts";
+import type { RaftTuning } from "./retryJoin.ts";
+import { storageBlock } from "./serverConfig.ts";
+import { standbyReadsSetting } from "./standbyReads.ts";
 
 /**
  * Returns the options with which a deployed Raft config was generated. It keeps them, whatever this release would choose

@@ -1,10 +1,10 @@
 // Finds the listener that this program reaches. A port-forward ends on the pod's loopback, while the followers connect
 // to the pod's address, so the two may reach different listeners.
-import { isLoopback } from "../../cluster/environmentProxy";
-import { clean } from "../../text/text";
-import { listenerAddress, splitAddress } from "./clusterAddress";
-import type { ConfigBlock, ServerConfig } from "./configBlocks";
-import { apiListener, listenerTls, tcpListeners, type ListenerTls } from "./serverConfig";
+import { isLoopback } from "../../cluster/environmentProxy.ts";
+import { clean } from "../../text/text.ts";
+import { listenerAddress, splitAddress } from "./clusterAddress.ts";
+import type { ConfigBlock, ServerConfig } from "./configBlocks.ts";
+import { apiListener, listenerTls, tcpListeners, type ListenerTls } from "./serverConfig.ts";
 
 /** The hosts of a listener that accepts a connection from each loopback address. A container runtime tries IPv4 first. */
 const HOSTS_BY_PEER: Readonly<Record<string, readonly string[]>> = {

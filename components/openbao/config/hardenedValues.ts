@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { isMap } from "./configBlocks";
-import { ServerConfigError } from "./hclTokens";
-import { withSealStanza, type SealStanza } from "./sealStanza";
-import { haRaftConfig } from "./targetValues";
-import { at } from "../../cluster/fields";
-import { pathOf, valueIn, VALUES } from "../../chart/values";
+import { isMap } from "./configBlocks.ts";
+import { ServerConfigError } from "./hclTokens.ts";
+import { withSealStanza, type SealStanza } from "./sealStanza.ts";
+import { haRaftConfig } from "./targetValues.ts";
+import { at } from "../../cluster/fields.ts";
+import { pathOf, valueIn, VALUES } from "../../chart/values.ts";
 
 type Path = readonly (string | number)[];
 

@@ -1,4 +1,4 @@
-import { hclSyntaxError, hclTokens, type HclToken } from "./hclTokens";
+import { hclSyntaxError, hclTokens, type HclToken } from "./hclTokens.ts";
 
 /** An HCL value with its offsets in the source text. `end` is the offset after its last character. */
 export type HclValue =

@@ -1,7 +1,7 @@
 // Edits HCL text by offsets, so that every other byte of a user's config stays as it is.
-import type { ConfigBlock } from "./configBlocks";
-import type { HclItem, HclObject } from "./hclBlocks";
-import { keyName } from "./hclLiteral";
+import type { ConfigBlock } from "./configBlocks.ts";
+import type { HclItem, HclObject } from "./hclBlocks.ts";
+import { keyName } from "./hclLiteral.ts";
 
 export interface Edit {
   readonly start: number;

@@ -1,5 +1,5 @@
-import type { HclObject, HclValue } from "./hclBlocks";
-import type { HclToken } from "./hclTokens";
+import type { HclObject, HclValue } from "./hclBlocks.ts";
+import type { HclToken } from "./hclTokens.ts";
 
 /**
  * Represents text that Helm or Flux substitutes later, so that its final value cannot be known from the

@@ -2,12 +2,12 @@
 // HTTP, and Go routes that request through the proxy unless NO_PROXY covers the host name. A typical NO_PROXY
 // covers ".svc" but not the pods' short names. Raft replication and calls to the Kubernetes API never use the
 // proxy.
-import { proxyFor } from "../../cluster/environmentProxy";
-import type { ProxyVariables } from "../../cluster/podProxy";
-import { unreachableClusterAddress } from "./clusterAddress";
-import type { ServerConfig } from "./configBlocks";
-import { ServerConfigError } from "./hclTokens";
-import { joinHosts, podHost, type JoinRoute } from "./retryJoin";
+import { proxyFor } from "../../cluster/environmentProxy.ts";
+import type { ProxyVariables } from "../../cluster/podProxy.ts";
+import { unreachableClusterAddress } from "./clusterAddress.ts";
+import type { ServerConfig } from "./configBlocks.ts";
+import { ServerConfigError } from "./hclTokens.ts";
+import { joinHosts, podHost, type JoinRoute } from "./retryJoin.ts";
 
 interface Server {
   readonly release: string;

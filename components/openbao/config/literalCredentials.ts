@@ -1,11 +1,11 @@
 // Recognises keys and tokens that are written directly into Helm values or a seal stanza, by their names and
 // by their formats.
 import { parse } from "yaml";
-import { formatConfigPath } from "../../config/configPath";
-import { isMap, type ServerConfig } from "./configBlocks";
-import type { HardenedValues } from "./hardenedValues";
-import { containsCredential } from "./targetValues";
-import { pathOf, VALUES } from "../../chart/values";
+import { formatConfigPath } from "../../config/configPath.ts";
+import { isMap, type ServerConfig } from "./configBlocks.ts";
+import type { HardenedValues } from "./hardenedValues.ts";
+import { containsCredential } from "./targetValues.ts";
+import { pathOf, VALUES } from "../../chart/values.ts";
 
 type Path = readonly (string | number)[];
 

@@ -1,6 +1,6 @@
-import { configBlocks, parsedConfig, topLevel, type ServerConfig } from "./configBlocks";
-import { hclItems } from "./hclBlocks";
-import { keyName } from "./hclLiteral";
+import { configBlocks, parsedConfig, topLevel, type ServerConfig } from "./configBlocks.ts";
+import { hclItems } from "./hclBlocks.ts";
+import { keyName } from "./hclLiteral.ts";
 
 export interface LoopbackOptions {
   /** The directory inside the pod that contains vault.db and raft/. */

@@ -1,6 +1,6 @@
-import { configBlocks, parsedConfig, type ServerConfig } from "./configBlocks";
-import { hclItems } from "./hclBlocks";
-import { keyName, plainObject } from "./hclLiteral";
+import { configBlocks, parsedConfig, type ServerConfig } from "./configBlocks.ts";
+import { hclItems } from "./hclBlocks.ts";
+import { keyName, plainObject } from "./hclLiteral.ts";
 
 /**
  * When the server merges config files, it accumulates these blocks from all files. For any other setting, the

@@ -2,8 +2,8 @@
 // a peer closes the listener until the server is restarted, because OpenBao's policy returns an error that ends
 // http.Server.Serve (proxyutil.go, in 2.4.0 and 2.6.2). The other behaviours serve every peer, also without a PROXY header.
 import { isIP } from "node:net";
-import { rangeContains } from "../../cluster/environmentProxy";
-import { field, type ConfigBlock } from "./configBlocks";
+import { rangeContains } from "../../cluster/environmentProxy.ts";
+import { field, type ConfigBlock } from "./configBlocks.ts";
 
 export const DENY_SETTING = 'proxy_protocol_behavior = "deny_unauthorized"';
 

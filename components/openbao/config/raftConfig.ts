@@ -5,8 +5,8 @@ import {
   type ServerConfig,
   field,
   isMap,
-} from "./configBlocks";
-import { hclItems, type HclItem } from "./hclBlocks";
+} from "./configBlocks.ts";
+import { hclItems, type HclItem } from "./hclBlocks.ts";
 import {
   appendToBlock,
   applyEdits,
@@ -16,14 +16,14 @@ import {
   quoteHcl,
   removalEdit,
   type Edit,
-} from "./hclEdits";
-import { cacheSetting, DISABLE_CACHE, DISABLE_CACHE_LINE } from "./cacheSetting";
-import { clusterListeners } from "./clusterAddress";
-import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders";
-import { storageChange, type StorageChange } from "./raftStorage";
-import { storageTuning, type RaftConfigOptions } from "./retryJoin";
-import { assertRaftCompatible, storageBlock } from "./serverConfig";
-import { DISABLE_STANDBY_READS, DISABLE_STANDBY_READS_LINE, standbyReadsSetting } from "./standbyReads";
+} from "./hclEdits.ts";
+import { cacheSetting, DISABLE_CACHE, DISABLE_CACHE_LINE } from "./cacheSetting.ts";
+import { clusterListeners } from "./clusterAddress.ts";
+import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders.ts";
+import { storageChange, type StorageChange } from "./raftStorage.ts";
+import { storageTuning, type RaftConfigOptions } from "./retryJoin.ts";
+import { assertRaftCompatible, storageBlock } from "./serverConfig.ts";
+import { DISABLE_STANDBY_READS, DISABLE_STANDBY_READS_LINE, standbyReadsSetting } from "./standbyReads.ts";
 
 /**
  * Converts the config of a single server into the config of the same server in a Raft cluster.

@@ -1,8 +1,8 @@
 // Decides how the storage block changes for a Raft cluster. raftConfig.ts writes that change as HCL or as a map.
-import { field, type ConfigBlock, type ServerConfig } from "./configBlocks";
-import { hasStorage } from "./mergedConfig";
-import { joinHosts, joinTargets, leadsToFirst, storageTuning, type RaftConfigOptions } from "./retryJoin";
-import { fileStorageBlock, serverConfigError, storageBlock } from "./serverConfig";
+import { field, type ConfigBlock, type ServerConfig } from "./configBlocks.ts";
+import { hasStorage } from "./mergedConfig.ts";
+import { joinHosts, joinTargets, leadsToFirst, storageTuning, type RaftConfigOptions } from "./retryJoin.ts";
+import { fileStorageBlock, serverConfigError, storageBlock } from "./serverConfig.ts";
 
 /** The chart replaces this word with the name of the pod. */
 const POD_NAME = "HOSTNAME";

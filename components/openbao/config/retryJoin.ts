@@ -1,8 +1,8 @@
-import type { TlsConfig } from "../../config/platformConfig";
-import { field, isMap, type ServerConfig } from "./configBlocks";
-import { mixedTls } from "./forwardedListener";
-import { listenerTls, serverConfigError, storageBlock } from "./serverConfig";
-import { headlessService } from "../../chart/objects";
+import type { TlsConfig } from "../../config/platformConfig.ts";
+import { field, isMap, type ServerConfig } from "./configBlocks.ts";
+import { mixedTls } from "./forwardedListener.ts";
+import { listenerTls, serverConfigError, storageBlock } from "./serverConfig.ts";
+import { headlessService } from "../../chart/objects.ts";
 
 /** How the nodes reach each other (joinRoute.ts). */
 export interface JoinRoute {

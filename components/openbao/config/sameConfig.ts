@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { parsedConfig, type ServerConfig } from "./configBlocks";
-import { hclTokens } from "./hclTokens";
+import { parsedConfig, type ServerConfig } from "./configBlocks.ts";
+import { hclTokens } from "./hclTokens.ts";
 
 /**
  * Returns true if two configs are equal apart from white space and comments. Returns false if either cannot

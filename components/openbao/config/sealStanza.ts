@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { parsedConfig, type ServerConfig } from "./configBlocks";
-import { hclItems, type HclItem } from "./hclBlocks";
-import { keyName } from "./hclLiteral";
-import { ServerConfigError } from "./hclTokens";
-import { isSameConfig } from "./sameConfig";
-import { containsCredential } from "./targetValues";
-import { docsPath } from "../../config/commands";
+import { parsedConfig, type ServerConfig } from "./configBlocks.ts";
+import { hclItems, type HclItem } from "./hclBlocks.ts";
+import { keyName } from "./hclLiteral.ts";
+import { ServerConfigError } from "./hclTokens.ts";
+import { isSameConfig } from "./sameConfig.ts";
+import { containsCredential } from "./targetValues.ts";
+import { docsPath } from "../../config/commands.ts";
 
 /** The type and the HCL text of one `seal "TYPE" {...}` block. */
 export interface SealStanza {

@@ -1,7 +1,7 @@
-import { configBlocks, field, isMap, topLevel, type ConfigBlock, type ServerConfig } from "./configBlocks";
-import { Templated } from "./hclLiteral";
-import { ServerConfigError } from "./hclTokens";
-import { docsPath } from "../../config/commands";
+import { configBlocks, field, isMap, topLevel, type ConfigBlock, type ServerConfig } from "./configBlocks.ts";
+import { Templated } from "./hclLiteral.ts";
+import { ServerConfigError } from "./hclTokens.ts";
+import { docsPath } from "../../config/commands.ts";
 
 /** OpenBao's default http_read_timeout (command/server.go). */
 const DEFAULT_SECONDS = 30;

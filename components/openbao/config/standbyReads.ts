@@ -1,9 +1,9 @@
 // From OpenBao 2.5 on, a standby answers reads itself, from a copy that lags behind the leader. A client can then miss
 // its own writes, which never happens on a single server. The setting disable_standby_reads makes a standby forward
 // every request to the leader. OpenBao 2.4 always forwards, and starts with the setting, too.
-import { isAtLeast } from "../../text/version";
-import type { ServerConfig } from "./configBlocks";
-import { topLevelFlag } from "./topLevelFlag";
+import { isAtLeast } from "../../text/version.ts";
+import type { ServerConfig } from "./configBlocks.ts";
+import { topLevelFlag } from "./topLevelFlag.ts";
 
 export const DISABLE_STANDBY_READS = "disable_standby_reads";
 

@@ -1,7 +1,7 @@
-import { isMap, type ServerConfig } from "./configBlocks";
-import { hclTokens } from "./hclTokens";
-import { enablesRaft } from "../../chart/modes";
-import { valueIn, VALUES } from "../../chart/values";
+import { isMap, type ServerConfig } from "./configBlocks.ts";
+import { hclTokens } from "./hclTokens.ts";
+import { enablesRaft } from "../../chart/modes.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
 
 /** Matches the name of a setting that contains a credential in a seal or storage stanza. */
 const SECRET_KEY =

@@ -1,7 +1,7 @@
 // Reads from a server config whether, and how, Prometheus can scrape the server.
-import { field, isMap, topLevel, type ServerConfig } from "./configBlocks";
-import { tcpListeners } from "./serverConfig";
-import { isTrue } from "./topLevelFlag";
+import { field, isMap, topLevel, type ServerConfig } from "./configBlocks.ts";
+import { tcpListeners } from "./serverConfig.ts";
+import { isTrue } from "./topLevelFlag.ts";
 
 export const METRICS_PATH = "/v1/sys/metrics";
 /** The prefix of the metrics' names, unless `metrics_prefix` sets another one. */

@@ -1,5 +1,5 @@
-import { topLevel, type ServerConfig } from "./configBlocks";
-import { ServerConfigError } from "./hclTokens";
+import { topLevel, type ServerConfig } from "./configBlocks.ts";
+import { ServerConfigError } from "./hclTokens.ts";
 
 const TRUE_VALUES: readonly unknown[] = [true, 1, "1", "t", "T", "true", "True", "TRUE"];
 

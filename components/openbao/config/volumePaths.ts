@@ -2,12 +2,12 @@
 // volumes, so a plugin, a certificate or a log directory on the first server's volume does not exist on a new
 // server's volume.
 import { posix } from "node:path";
-import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
-import { serverContainer } from "../../cluster/serverContainer";
-import { configBlocks, field, type ServerConfig } from "./configBlocks";
-import { Templated } from "./hclLiteral";
-import { configMap } from "./mergedConfig";
-import { topLevelFlag } from "./topLevelFlag";
+import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { configBlocks, field, type ServerConfig } from "./configBlocks.ts";
+import { Templated } from "./hclLiteral.ts";
+import { configMap } from "./mergedConfig.ts";
+import { topLevelFlag } from "./topLevelFlag.ts";
 
 /**
  * A volume that is not shared between servers: it comes from a volumeClaimTemplate of the StatefulSet, or is

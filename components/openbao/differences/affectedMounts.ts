@@ -1,11 +1,11 @@
 // Finds the mounts that will behave differently on Raft. It reads settings and names, and no secret.
-import { booleanAt, numberAt, textAt, textsAt } from "../../cluster/fields";
-import { InventoryReader, type JsonObject } from "../inventory/inventoryReader";
-import { PacedTasks } from "../inventory/pacedTasks";
-import type { Credential } from "../keys/concealed";
-import type { OpenBao } from "../openBaoClient";
-import { sampleOf, type AffectedMounts, type DifferenceId } from "./differences";
-import { FIRST_SECRET, hasVersion } from "./kvSalt";
+import { booleanAt, numberAt, textAt, textsAt } from "../../cluster/fields.ts";
+import { InventoryReader, type JsonObject } from "../inventory/inventoryReader.ts";
+import { PacedTasks } from "../inventory/pacedTasks.ts";
+import type { Credential } from "../keys/concealed.ts";
+import type { OpenBao } from "../openBaoClient.ts";
+import { sampleOf, type AffectedMounts, type DifferenceId } from "./differences.ts";
+import { FIRST_SECRET, hasVersion } from "./kvSalt.ts";
 
 /** A mount with more AppRole roles counts as affected without a look at each role, so that a preview stays quick. */
 const MAX_ROLES = 100;

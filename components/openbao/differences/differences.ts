@@ -1,9 +1,9 @@
 // The ways in which a mount behaves differently on Raft than on file storage. docs/raft-differences.md explains them.
-import type { MountSample } from "../../cluster/stepFacts";
-import { clean } from "../../text/text";
-import { docsPath } from "../../config/commands";
-import { ISSUER_PATH } from "../issuer";
-import { DISABLE_CACHE_LINE, type CacheSetting } from "../config/cacheSetting";
+import type { MountSample } from "../../cluster/stepFacts.ts";
+import { clean } from "../../text/text.ts";
+import { docsPath } from "../../config/commands.ts";
+import { ISSUER_PATH } from "../issuer.ts";
+import { DISABLE_CACHE_LINE, type CacheSetting } from "../config/cacheSetting.ts";
 
 export const DIFFERENCES_PAGE = "raft-differences.md";
 

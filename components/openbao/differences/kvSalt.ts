@@ -1,12 +1,12 @@
 // A KV v2 mount makes its salt during its first write, and keeps it in memory even if that write's transaction fails.
 // Without the salt, the next leader cannot find any secret that was written since (docs/raft-differences.md).
-import { numberAt } from "../../cluster/fields";
-import type { JsonObject } from "../inventory/inventoryReader";
-import type { Credential } from "../keys/concealed";
-import { encodePath, mutatingOpenBao, type OpenBao } from "../openBaoClient";
-import { unexpected } from "../openBaoStatus";
-import { listMounts } from "../passiveEngines";
-import { storedEntries } from "../snapshot/snapshotEntries";
+import { numberAt } from "../../cluster/fields.ts";
+import type { JsonObject } from "../inventory/inventoryReader.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { encodePath, mutatingOpenBao, type OpenBao } from "../openBaoClient.ts";
+import { unexpected } from "../openBaoStatus.ts";
+import { listMounts } from "../passiveEngines.ts";
+import { storedEntries } from "../snapshot/snapshotEntries.ts";
 
 /** The name of the secret that the program writes to an unused mount, and deletes again. */
 export const FIRST_SECRET = "openbao-raft-migration-first-write";

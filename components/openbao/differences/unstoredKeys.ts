@@ -1,16 +1,16 @@
 // A Raft leader that runs with the cache may have the only copy of a transit key in its memory. No request lists such a
 // key, so only the user can tell that all keys are stored.
-import type { MountSample } from "../../cluster/stepFacts";
-import { booleanAt } from "../../cluster/fields";
-import { bao as baoCommand, docsPath } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { DISABLE_CACHE } from "../config/cacheSetting";
-import { InventoryReader } from "../inventory/inventoryReader";
-import type { Credential } from "../keys/concealed";
-import { encodePath, type OpenBao } from "../openBaoClient";
-import { unexpected } from "../openBaoStatus";
-import { listAffectedMounts } from "./affectedMounts";
-import { describeMounts, DIFFERENCES_PAGE } from "./differences";
+import type { MountSample } from "../../cluster/stepFacts.ts";
+import { booleanAt } from "../../cluster/fields.ts";
+import { bao as baoCommand, docsPath } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { DISABLE_CACHE } from "../config/cacheSetting.ts";
+import { InventoryReader } from "../inventory/inventoryReader.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { encodePath, type OpenBao } from "../openBaoClient.ts";
+import { unexpected } from "../openBaoStatus.ts";
+import { listAffectedMounts } from "./affectedMounts.ts";
+import { describeMounts, DIFFERENCES_PAGE } from "./differences.ts";
 
 /** Stores a key as the server has it in memory. For a key that is not soft-deleted, it changes nothing else. */
 const STORE_KEY = "soft-delete-restore";

@@ -1,10 +1,10 @@
 // Builds the inventory with which the server is compared after the cutover. No item may drop out of it unnoticed, because
 // nothing would miss that item later.
-import { compareInventory, shownId } from "./compareInventory";
-import { digestOfEntries } from "./digester";
-import type { Inventory, InventoryEntry } from "./entries";
-import { hiddenByFailedListing } from "./failedListings";
-import { isSecret } from "./inventory";
+import { compareInventory, shownId } from "./compareInventory.ts";
+import { digestOfEntries } from "./digester.ts";
+import type { Inventory, InventoryEntry } from "./entries.ts";
+import { hiddenByFailedListing } from "./failedListings.ts";
+import { isSecret } from "./inventory.ts";
 
 /**
  * Combines a listing of the live server, which has only the names of the KV secrets, with a later inventory that has their

@@ -6,11 +6,11 @@ import {
   type CompareOptions,
   type Comparison,
   type Difference,
-} from "./compareInventory";
-import { ISSUER_PATH } from "../issuer";
-import { digestOfEntries } from "./digester";
-import type { Inventory } from "./entries";
-import { isSecret } from "./inventory";
+} from "./compareInventory.ts";
+import { ISSUER_PATH } from "../issuer.ts";
+import { digestOfEntries } from "./digester.ts";
+import type { Inventory } from "./entries.ts";
+import { isSecret } from "./inventory.ts";
 
 /**
  * The paths in which every isolated copy differs from the real server. A copy has no audit devices and no rate limit quotas,

@@ -1,9 +1,9 @@
-import { covers } from "./coverage";
-import { digestOfEntries } from "./digester";
-import type { Inventory, InventoryEntry } from "./entries";
-import { hiddenByFailedListing } from "./failedListings";
-import { judgeEntry, type Judgement } from "./judgeEntry";
-import { findCauses } from "./missingItems";
+import { covers } from "./coverage.ts";
+import { digestOfEntries } from "./digester.ts";
+import type { Inventory, InventoryEntry } from "./entries.ts";
+import { hiddenByFailedListing } from "./failedListings.ts";
+import { judgeEntry, type Judgement } from "./judgeEntry.ts";
+import { findCauses } from "./missingItems.ts";
 
 /**
  * How many characters of an entry's id are shown in messages, and are listed in the config key

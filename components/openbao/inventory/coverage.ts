@@ -1,4 +1,4 @@
-import type { Inventory } from "./entries";
+import type { Inventory } from "./entries.ts";
 
 /** Entries that OpenBao creates in every new store. */
 const BUILT_IN = new Set([

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from "node:crypto";
-import type { InventoryEntry } from "./entries";
+import type { InventoryEntry } from "./entries.ts";
 
 const DIGEST_BYTES = 16;
 

@@ -1,5 +1,5 @@
-import { digestOfEntries, type Digester } from "./digester";
-import type { EntryNote, Inventory, InventoryEntry } from "./entries";
+import { digestOfEntries, type Digester } from "./digester.ts";
+import type { EntryNote, Inventory, InventoryEntry } from "./entries.ts";
 
 const PROGRESS_STEP = 100;
 

@@ -1,6 +1,6 @@
-import type { RequestPath } from "../quota/quotaRules";
-import type { EntryNote } from "./entries";
-import { isSettingsItem } from "./readCollections";
+import type { RequestPath } from "../quota/quotaRules.ts";
+import type { EntryNote } from "./entries.ts";
+import { isSettingsItem } from "./readCollections.ts";
 
 /** The requests in each namespace that yield no item of their own, such as the listing of its policies. */
 const FIXED_REQUESTS = { "sys/": 7, "identity/": 13, "auth/token/": 1 };

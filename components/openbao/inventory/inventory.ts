@@ -1,13 +1,13 @@
-import type { OpenBao } from "../openBaoClient";
-import { Digester, digestOfEntries } from "./digester";
-import { InventoryReader } from "./inventoryReader";
-import { InventoryWalk, readsMostValues, type ValuesToRead } from "./inventoryWalk";
-import { EntryCollector } from "./entryCollector";
-import { readNamespace } from "./readNamespace";
-import { PacedTasks, type Pacing } from "./pacedTasks";
-import type { Inventory, TransitProbe, InventoryEntry } from "./entries";
-import type { Credential } from "../keys/concealed";
-import type { ReadWindow } from "./readWindow";
+import type { OpenBao } from "../openBaoClient.ts";
+import { Digester, digestOfEntries } from "./digester.ts";
+import { InventoryReader } from "./inventoryReader.ts";
+import { InventoryWalk, readsMostValues, type ValuesToRead } from "./inventoryWalk.ts";
+import { EntryCollector } from "./entryCollector.ts";
+import { readNamespace } from "./readNamespace.ts";
+import { PacedTasks, type Pacing } from "./pacedTasks.ts";
+import type { Inventory, TransitProbe, InventoryEntry } from "./entries.ts";
+import type { Credential } from "../keys/concealed.ts";
+import type { ReadWindow } from "./readWindow.ts";
 
 export interface InventoryOptions {
   /** At least 32 random bytes; the same for the content inventories that will be compared. */

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { digestOfEntries } from "./digester";
-import type { Inventory, InventoryEntry } from "./entries";
+import { digestOfEntries } from "./digester.ts";
+import type { Inventory, InventoryEntry } from "./entries.ts";
 
 /**
  * The maximum number of gzip bytes in one Secret. etcd rejects objects above about 1.5 MB, and base64

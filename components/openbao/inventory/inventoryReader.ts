@@ -1,13 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from "../openBaoClient";
-import { at, isMap } from "../../cluster/fields";
-import { docsPath, bao as baoCommand } from "../../config/commands";
-import { withRemedy } from "../../config/remedy";
-import type { Credential } from "../keys/concealed";
-import { askMount, type MountState } from "../mountHelp";
-import type { QuotaPacer } from "../quota/quotaPacer";
-import { readQuotaRules, type QuotaRules, type RequestPath } from "../quota/quotaRules";
-import { ReadWindow } from "./readWindow";
+import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from "../openBaoClient.ts";
+import { at, isMap } from "../../cluster/fields.ts";
+import { docsPath, bao as baoCommand } from "../../config/commands.ts";
+import { withRemedy } from "../../config/remedy.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { askMount, type MountState } from "../mountHelp.ts";
+import type { QuotaPacer } from "../quota/quotaPacer.ts";
+import { readQuotaRules, type QuotaRules, type RequestPath } from "../quota/quotaRules.ts";
+import { ReadWindow } from "./readWindow.ts";
 
 const ATTEMPTS = 4;
 /**

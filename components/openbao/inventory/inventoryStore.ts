@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
-import { KubeError, type KubeClient, removeIfExists, type KubeReader } from "../../cluster/kubeClient";
-import type { Inventory } from "./entries";
-import { CHUNK_BYTES, packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks";
-import { secretsPath } from "../../cluster/paths";
-import { ownSecret, type SecretObject } from "../../cluster/ownSecret";
-import type { Journal } from "../../cluster/journal";
-import type { Lock } from "../keys/lockedData";
-import { lockDigests, unlockDigests, type Credentials } from "./lockedDigests";
+import { KubeError, type KubeClient, removeIfExists, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { Inventory } from "./entries.ts";
+import { CHUNK_BYTES, packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks.ts";
+import { secretsPath } from "../../cluster/paths.ts";
+import { ownSecret, type SecretObject } from "../../cluster/ownSecret.ts";
+import type { Journal } from "../../cluster/journal.ts";
+import type { Lock } from "../keys/lockedData.ts";
+import { lockDigests, unlockDigests, type Credentials } from "./lockedDigests.ts";
 
 const PREFIX = "openbao-raft-migration-inventory";
 const KEY_NAME = `${PREFIX}-key`;

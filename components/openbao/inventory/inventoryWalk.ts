@@ -1,8 +1,8 @@
-import type { Digester } from "./digester";
-import type { EntryKind, EntryNote, Inventory, TransitProbe } from "./entries";
-import type { EntryCollector } from "./entryCollector";
-import type { InventoryReader, JsonObject, Listing, Reading } from "./inventoryReader";
-import type { Task, TaskStack } from "./taskStack";
+import type { Digester } from "./digester.ts";
+import type { EntryKind, EntryNote, Inventory, TransitProbe } from "./entries.ts";
+import type { EntryCollector } from "./entryCollector.ts";
+import type { InventoryReader, JsonObject, Listing, Reading } from "./inventoryReader.ts";
+import type { Task, TaskStack } from "./taskStack.ts";
 
 /** The location of an entry, relative to the namespace that is being read. */
 export interface Place {

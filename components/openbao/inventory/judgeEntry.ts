@@ -1,4 +1,4 @@
-import type { InventoryEntry } from "./entries";
+import type { InventoryEntry } from "./entries.ts";
 
 export interface Judgement {
   readonly outcome: "equal" | "newer" | "changed" | "regressed" | "notCompared";

@@ -1,14 +1,14 @@
 // Keeps the digests of a stored inventory from everybody who cannot read the store. The HMAC key is in a Secret, so that ids
 // stay the same for whoever continues the migration. With that key and a digest, anybody could test a guess of a value.
 import { gunzipSync, gzipSync } from "node:zlib";
-import type { JournalEntry } from "../../cluster/journal";
-import type { Credential } from "../keys/concealed";
-import { NoKey } from "../keys/keySecret";
-import { lockData, OPENERS, unlockData, type Lock, type Opener } from "../keys/lockedData";
-import { NoToken } from "../keys/tokenProblem";
-import { isProvenKey, newestProof } from "../keys/unsealMethod";
-import { digestOfEntries } from "./digester";
-import type { Inventory, InventoryEntry } from "./entries";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { NoKey } from "../keys/keySecret.ts";
+import { lockData, OPENERS, unlockData, type Lock, type Opener } from "../keys/lockedData.ts";
+import { NoToken } from "../keys/tokenProblem.ts";
+import { isProvenKey, newestProof } from "../keys/unsealMethod.ts";
+import { digestOfEntries } from "./digester.ts";
+import type { Inventory, InventoryEntry } from "./entries.ts";
 
 export interface Credentials {
   token(): Promise<Credential>;

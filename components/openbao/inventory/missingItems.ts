@@ -1,9 +1,9 @@
 // Decides which missing items the ordinary activity of clients explains. Clients delete secrets, policies, roles and
 // entities all day. They do not usually remove a mount, a certificate authority, or most of what a mount contains.
 import { createHash } from "node:crypto";
-import { covers } from "./coverage";
-import type { EntryKind, Inventory, InventoryEntry } from "./entries";
-import { hiddenByFailedListing } from "./failedListings";
+import { covers } from "./coverage.ts";
+import type { EntryKind, Inventory, InventoryEntry } from "./entries.ts";
+import { hiddenByFailedListing } from "./failedListings.ts";
 
 /** The kinds of items whose removal is never taken for ordinary activity. */
 const STRUCTURE: Partial<Record<EntryKind, string>> = {

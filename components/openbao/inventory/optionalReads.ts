@@ -1,10 +1,10 @@
 // Reads what the inventory can do without. Earlier releases did not read these paths, so a token that was enough for them
 // may be refused here.
-import type { EntryKind } from "./entries";
-import { canonicalJson } from "./digester";
-import { TokenRefused, type JsonObject } from "./inventoryReader";
-import type { InventoryWalk } from "./inventoryWalk";
-import { normaliseSettings } from "./settledFields";
+import type { EntryKind } from "./entries.ts";
+import { canonicalJson } from "./digester.ts";
+import { TokenRefused, type JsonObject } from "./inventoryReader.ts";
+import type { InventoryWalk } from "./inventoryWalk.ts";
+import { normaliseSettings } from "./settledFields.ts";
 
 export interface OptionalSetting {
   /** The path below the mount. */

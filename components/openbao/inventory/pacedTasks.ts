@@ -1,11 +1,11 @@
-import { QuotaPacer } from "../quota/quotaPacer";
-import type { QuotaRules } from "../quota/quotaRules";
-import { backlogReporter, reportForecast, type EstimateLog } from "../quota/readingTime";
-import type { Inventory } from "./entries";
-import { expectedRequests } from "./expectedRequests";
-import type { InventoryReader } from "./inventoryReader";
-import { isLargeStore } from "./sample";
-import { TaskStack, type Task } from "./taskStack";
+import { QuotaPacer } from "../quota/quotaPacer.ts";
+import type { QuotaRules } from "../quota/quotaRules.ts";
+import { backlogReporter, reportForecast, type EstimateLog } from "../quota/readingTime.ts";
+import type { Inventory } from "./entries.ts";
+import { expectedRequests } from "./expectedRequests.ts";
+import type { InventoryReader } from "./inventoryReader.ts";
+import { isLargeStore } from "./sample.ts";
+import { TaskStack, type Task } from "./taskStack.ts";
 
 /** Bounds the memory of the requests that wait for their turn. */
 const MAX_STARTED_TASKS = 10_000;

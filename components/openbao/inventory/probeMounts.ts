@@ -1,12 +1,12 @@
 // Asks every secrets engine and auth method of every namespace whether it works, at the pace of an inventory.
-import { textAt } from "../../cluster/fields";
-import type { Credential } from "../keys/concealed";
-import type { MountState } from "../mountHelp";
-import type { OpenBao } from "../openBaoClient";
-import type { EntryNote } from "./entries";
-import { InventoryReader } from "./inventoryReader";
-import { PacedTasks, type Pacing } from "./pacedTasks";
-import type { ReadWindow } from "./readWindow";
+import { textAt } from "../../cluster/fields.ts";
+import type { Credential } from "../keys/concealed.ts";
+import type { MountState } from "../mountHelp.ts";
+import type { OpenBao } from "../openBaoClient.ts";
+import type { EntryNote } from "./entries.ts";
+import { InventoryReader } from "./inventoryReader.ts";
+import { PacedTasks, type Pacing } from "./pacedTasks.ts";
+import type { ReadWindow } from "./readWindow.ts";
 
 /** These are part of the server itself, which does not become active without them. */
 export const SERVER_MOUNTS = /^(?:ns_)?(?:system|identity|cubbyhole|token)$/;

@@ -1,9 +1,9 @@
-import { objectIn, type JsonObject, type Reading } from "./inventoryReader";
-import type { InventoryWalk, Place } from "./inventoryWalk";
-import type { EntryKind } from "./entries";
-import { NOT_SET, queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads";
-import { normaliseSettings, without } from "./settledFields";
-import { probeKey } from "./transitProbe";
+import { objectIn, type JsonObject, type Reading } from "./inventoryReader.ts";
+import type { InventoryWalk, Place } from "./inventoryWalk.ts";
+import type { EntryKind } from "./entries.ts";
+import { NOT_SET, queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads.ts";
+import { normaliseSettings, without } from "./settledFields.ts";
+import { probeKey } from "./transitProbe.ts";
 
 interface Collection {
   /** Path that is listed, below the mount. */

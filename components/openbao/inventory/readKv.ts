@@ -1,7 +1,7 @@
-import { encodeSegment } from "../openBaoClient";
-import { objectIn, type JsonObject, type Listing } from "./inventoryReader";
-import { readsMostValues, type InventoryWalk, type Place } from "./inventoryWalk";
-import { without } from "./settledFields";
+import { encodeSegment } from "../openBaoClient.ts";
+import { objectIn, type JsonObject, type Listing } from "./inventoryReader.ts";
+import { readsMostValues, type InventoryWalk, type Place } from "./inventoryWalk.ts";
+import { without } from "./settledFields.ts";
 
 const PAGE = 1000;
 /** How many times to try reading a secret that changes while it is being read. */

@@ -1,10 +1,10 @@
-import { objectIn, type JsonObject } from "./inventoryReader";
-import type { InventoryWalk, Place } from "./inventoryWalk";
-import { queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads";
-import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections";
-import { readKv1, readKv2 } from "./readKv";
-import { normaliseSettings, without } from "./settledFields";
-import { workflowNames } from "./workflowNames";
+import { objectIn, type JsonObject } from "./inventoryReader.ts";
+import type { InventoryWalk, Place } from "./inventoryWalk.ts";
+import { queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads.ts";
+import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections.ts";
+import { readKv1, readKv2 } from "./readKv.ts";
+import { normaliseSettings, without } from "./settledFields.ts";
+import { workflowNames } from "./workflowNames.ts";
 
 const MOUNT_IDENTITY = ["uuid", "accessor", "type"];
 const MOUNT_SETTINGS = [

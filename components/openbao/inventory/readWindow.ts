@@ -1,12 +1,12 @@
 // Decides how many requests an inventory has in flight. From a distant machine, most of them are on the network
 // at any moment, so more are needed to give the server as much work as a near machine does.
 import type { V1Pod } from "@kubernetes/client-node";
-import { bytesOf } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
-import { MAX_PORT_FORWARDS } from "../../cluster/podSocket";
-import { serverContainer } from "../../cluster/serverContainer";
+import { bytesOf } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { MAX_PORT_FORWARDS } from "../../cluster/podSocket.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
 
 /** The number of requests on which the server should work at a time. */
 const AT_SERVER = 8;

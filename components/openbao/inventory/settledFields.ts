@@ -1,4 +1,4 @@
-import type { JsonObject } from "./inventoryReader";
+import type { JsonObject } from "./inventoryReader.ts";
 
 /** A copy of `data` without the named fields. */
 export function without(data: JsonObject, fields: readonly string[]): JsonObject {

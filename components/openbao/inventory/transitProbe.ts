@@ -1,6 +1,6 @@
-import type { TransitProbe } from "./entries";
-import { TokenRefused, type JsonObject } from "./inventoryReader";
-import type { InventoryWalk } from "./inventoryWalk";
+import type { TransitProbe } from "./entries.ts";
+import { TokenRefused, type JsonObject } from "./inventoryReader.ts";
+import type { InventoryWalk } from "./inventoryWalk.ts";
 
 /**
  * Tests that a transit key can decrypt. If there is an earlier content inventory, its test ciphertext is

@@ -1,8 +1,8 @@
 // Lists the workflows of one namespace. Only a scan finds those in folders on every version of OpenBao that has workflows.
-import { textsAt } from "../../cluster/fields";
-import { OpenBaoUnreachable } from "../openBaoClient";
-import { TokenRefused } from "./inventoryReader";
-import type { InventoryWalk } from "./inventoryWalk";
+import { textsAt } from "../../cluster/fields.ts";
+import { OpenBaoUnreachable } from "../openBaoClient.ts";
+import { TokenRefused } from "./inventoryReader.ts";
+import type { InventoryWalk } from "./inventoryWalk.ts";
 
 /** The statuses of a namespace without workflows (404), and of a version without them (404 or 405). */
 const NONE: readonly number[] = [404, 405];

@@ -1,12 +1,12 @@
 // Reads the key file: the local file that the config key `keyFile` names. It has the output of
 // `bao operator init`, or only the key shares. No error from this file quotes the file's content.
 import { resolve } from "node:path";
-import { clean } from "../../text/text";
-import { readSmallFile } from "../../local/textFile";
-import { combinedKey, keysInText, NoKey, tokenInText, type UnsealKey } from "./keySecret";
-import { keyBytes } from "./shamir";
-import { MAX_STORED_BYTES, storedKeys } from "./storedKeys";
-import { conceal, type Concealed } from "./concealed";
+import { clean } from "../../text/text.ts";
+import { readSmallFile } from "../../local/textFile.ts";
+import { combinedKey, keysInText, NoKey, tokenInText, type UnsealKey } from "./keySecret.ts";
+import { keyBytes } from "./shamir.ts";
+import { MAX_STORED_BYTES, storedKeys } from "./storedKeys.ts";
+import { conceal, type Concealed } from "./concealed.ts";
 
 const MAX_SHARES = 255;
 

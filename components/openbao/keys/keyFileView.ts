@@ -1,6 +1,6 @@
 import { statSync } from "node:fs";
-import { readKeyFile } from "./keyFile";
-import { combinedKey, NoKey } from "./keySecret";
+import { readKeyFile } from "./keyFile.ts";
+import { combinedKey, NoKey } from "./keySecret.ts";
 
 /** Describes the key file. It contains nothing that is derived from the value of a key. */
 export type KeyFileView =

@@ -1,11 +1,11 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { at } from "../../cluster/fields";
-import { decodeText } from "../../local/textFile";
-import { combineShares, keyBytes } from "./shamir";
-import { bareValue, initJson, storedKeys } from "./storedKeys";
-import { secretsPath } from "../../cluster/paths";
-import { conceal, reveal, type Concealed, type Credential } from "./concealed";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { at } from "../../cluster/fields.ts";
+import { decodeText } from "../../local/textFile.ts";
+import { combineShares, keyBytes } from "./shamir.ts";
+import { bareValue, initJson, storedKeys } from "./storedKeys.ts";
+import { secretsPath } from "../../cluster/paths.ts";
+import { conceal, reveal, type Concealed, type Credential } from "./concealed.ts";
 
 export interface KeySecretRef {
   readonly name: string;

@@ -1,5 +1,5 @@
-import type { JournalEntry } from "../../cluster/journal";
-import type { MigrationConfig } from "../../config/configSchema";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
 import {
   unlessNoKey,
   initOutputIn,
@@ -11,14 +11,14 @@ import {
   tokenInText,
   unsealKeyOf,
   type KeySecretObject,
-} from "./keySecret";
-import { readKeyFile } from "./keyFile";
-import { keyFileView, type KeyFileView } from "./keyFileView";
-import { storedKeys } from "./storedKeys";
-import { keyBytes } from "./shamir";
-import { isProvenKey, isProvenMethod, newestProof } from "./unsealMethod";
-import { at, booleanAt, labelsAt, listAt, textAt } from "../../cluster/fields";
-import { reveal, type Concealed } from "./concealed";
+} from "./keySecret.ts";
+import { readKeyFile } from "./keyFile.ts";
+import { keyFileView, type KeyFileView } from "./keyFileView.ts";
+import { storedKeys } from "./storedKeys.ts";
+import { keyBytes } from "./shamir.ts";
+import { isProvenKey, isProvenMethod, newestProof } from "./unsealMethod.ts";
+import { at, booleanAt, labelsAt, listAt, textAt } from "../../cluster/fields.ts";
+import { reveal, type Concealed } from "./concealed.ts";
 
 /** Describes the format of a stored key or token. It never contains the key itself. */
 export interface KeyShape {

@@ -7,14 +7,14 @@ import {
   secretText,
   secretTexts,
   shareNames,
-} from "./keySecret";
-import { bareValue, storedKeys } from "./storedKeys";
-import { isTransient, KubeError, type KubeClient, type KubeReader } from "../../cluster/kubeClient";
-import { secretsPath } from "../../cluster/paths";
-import { backupExclusionsOf, ownSecret, type SecretObject } from "../../cluster/ownSecret";
-import { kubectl, pipe, type Command } from "../../config/commands";
-import { withRemedy } from "../../config/remedy";
-import { conceal } from "./concealed";
+} from "./keySecret.ts";
+import { bareValue, storedKeys } from "./storedKeys.ts";
+import { isTransient, KubeError, type KubeClient, type KubeReader } from "../../cluster/kubeClient.ts";
+import { secretsPath } from "../../cluster/paths.ts";
+import { backupExclusionsOf, ownSecret, type SecretObject } from "../../cluster/ownSecret.ts";
+import { kubectl, pipe, type Command } from "../../config/commands.ts";
+import { withRemedy } from "../../config/remedy.ts";
+import { conceal } from "./concealed.ts";
 
 /**
  * The annotation that stops Flux from reconciling the key Secret. Git still has the previous store's keys,

@@ -1,12 +1,12 @@
 // Decides where the unseal key and the token are read from: the key Secret, or files on this machine.
-import type { KubeReader } from "../../cluster/kubeClient";
-import { describeKeyFile, readKeyFile, readKeyFileToken } from "./keyFile";
-import { NoKey, readRootToken, readUnsealKey, type KeySecretRef, type UnsealKey } from "./keySecret";
-import { readTokenFile } from "./tokenFile";
-import type { Concealed } from "./concealed";
-import { NoToken } from "./tokenProblem";
-import { removeConfig, setConfig } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { describeKeyFile, readKeyFile, readKeyFileToken } from "./keyFile.ts";
+import { NoKey, readRootToken, readUnsealKey, type KeySecretRef, type UnsealKey } from "./keySecret.ts";
+import { readTokenFile } from "./tokenFile.ts";
+import type { Concealed } from "./concealed.ts";
+import { NoToken } from "./tokenProblem.ts";
+import { removeConfig, setConfig } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
 
 /** The part of the config, or of a step's input, that says where the keys are. */
 export interface KeySource {

@@ -1,8 +1,8 @@
 // Encrypts data so that only a holder of the token or of the unseal key can read it. The data has a random key of its own,
 // which is stored once for each of these credentials, encrypted with it.
 import { createCipheriv, createDecipheriv, randomBytes, scryptSync } from "node:crypto";
-import { reveal, type Credential } from "./concealed";
-import { keyBytes } from "./shamir";
+import { reveal, type Credential } from "./concealed.ts";
+import { keyBytes } from "./shamir.ts";
 
 const CIPHER = "aes-256-gcm";
 const [KEY_BYTES, NONCE_BYTES, TAG_BYTES] = [32, 12, 16];

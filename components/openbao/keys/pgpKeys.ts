@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { clean } from "../../text/text";
-import { pgpFile } from "./pgpPackets";
+import { clean } from "../../text/text.ts";
+import { pgpFile } from "./pgpPackets.ts";
 
 /** The PGP public key of a key holder, which is used to encrypt that holder's key share. */
 export interface PgpKey {

@@ -1,7 +1,7 @@
 import { createDecipheriv, createHash, createHmac } from "node:crypto";
-import { combineShares, keyBytes } from "./shamir";
-import { reveal, type Credential } from "./concealed";
-import { firstField } from "../protobuf";
+import { combineShares, keyBytes } from "./shamir.ts";
+import { reveal, type Credential } from "./concealed.ts";
+import { firstField } from "../protobuf.ts";
 
 /** The two storage entries that OpenBao decrypts when it unseals, in their encrypted form. */
 export interface SealedEntries {

@@ -4,10 +4,10 @@ import { lstat, readFile } from "node:fs/promises";
 import { join, normalize, resolve } from "node:path";
 import { promisify } from "node:util";
 import { parseAllDocuments } from "yaml";
-import { at } from "../../cluster/fields";
-import { asHex, secretText, type KeySecretObject } from "./keySecret";
-import { bareValue, storedKeys } from "./storedKeys";
-import { reveal } from "./concealed";
+import { at } from "../../cluster/fields.ts";
+import { asHex, secretText, type KeySecretObject } from "./keySecret.ts";
+import { bareValue, storedKeys } from "./storedKeys.ts";
+import { reveal } from "./concealed.ts";
 
 const run = promisify(execFile);
 const MAX_BYTES = 1_000_000;

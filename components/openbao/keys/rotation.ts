@@ -2,10 +2,10 @@
 // and later (tested with 2.4.0, 2.5.5 and 2.6.2), while the unauthenticated endpoints are disabled by default
 // since 2.5. A pending rotation exists only in the leader's memory. If the leader changes, the rotation is
 // lost and the old key remains valid.
-import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "../openBaoClient";
-import { record, unexpected, UnexpectedReply } from "../openBaoStatus";
-import type { PgpKey } from "./pgpKeys";
-import { reveal, type Credential } from "./concealed";
+import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "../openBaoClient.ts";
+import { record, unexpected, UnexpectedReply } from "../openBaoStatus.ts";
+import type { PgpKey } from "./pgpKeys.ts";
+import { reveal, type Credential } from "./concealed.ts";
 
 const ROTATION = "/v1/sys/rotate/root";
 /**

@@ -1,4 +1,4 @@
-import { amount } from "../../text/text";
+import { amount } from "../../text/text.ts";
 
 /**
  * Multiplies in GF(256), using OpenBao's polynomial x^8 + x^4 + x^3 + x + 1 (OpenBao's sdk/helper/shamir).

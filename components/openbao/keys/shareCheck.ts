@@ -2,9 +2,9 @@
 // verification requires a token, but key holders may have no OpenBao account. They get a token that permits
 // only verification, and that ends when the program stops waiting for them.
 import { randomBytes } from "node:crypto";
-import type { OpenBao } from "../openBaoClient";
-import { unexpected } from "../openBaoStatus";
-import { conceal, reveal, type Concealed, type Credential } from "./concealed";
+import type { OpenBao } from "../openBaoClient.ts";
+import { unexpected } from "../openBaoStatus.ts";
+import { conceal, reveal, type Concealed, type Credential } from "./concealed.ts";
 
 /** The name of the verification policy, which is also the prefix of the token. */
 const NAME = "check-key-share";

@@ -3,8 +3,8 @@
 // colour codes. No error from this file quotes the parsed text.
 import { stripVTControlCharacters } from "node:util";
 import { parse } from "yaml";
-import { at, textAt, textsAt } from "../../cluster/fields";
-import { keyBytes } from "./shamir";
+import { at, textAt, textsAt } from "../../cluster/fields.ts";
+import { keyBytes } from "./shamir.ts";
 
 /** The keys and the token found in a text that contains more than one value. */
 export interface StoredKeys {

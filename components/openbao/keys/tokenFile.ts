@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import { readSmallFile } from "../../local/textFile";
-import { NoKey, tokenInText } from "./keySecret";
-import { MAX_STORED_BYTES } from "./storedKeys";
-import { conceal, type Concealed } from "./concealed";
+import { readSmallFile } from "../../local/textFile.ts";
+import { NoKey, tokenInText } from "./keySecret.ts";
+import { MAX_STORED_BYTES } from "./storedKeys.ts";
+import { conceal, type Concealed } from "./concealed.ts";
 
 /** No real token is longer than this. A longer value means that the wrong file was configured. */
 const MAX_CHARACTERS = 8192;

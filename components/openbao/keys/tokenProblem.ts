@@ -1,9 +1,9 @@
 // Recognises a token that is missing or that OpenBao rejects, and says how to supply another one.
-import { docsPath } from "../../config/commands";
-import { askToSet, type RemedyPart } from "../../config/remedy";
-import { TokenRefused } from "../inventory/inventoryReader";
-import { UnexpectedReply } from "../openBaoStatus";
-import { NoKey } from "./keySecret";
+import { docsPath } from "../../config/commands.ts";
+import { askToSet, type RemedyPart } from "../../config/remedy.ts";
+import { TokenRefused } from "../inventory/inventoryReader.ts";
+import { UnexpectedReply } from "../openBaoStatus.ts";
+import { NoKey } from "./keySecret.ts";
 
 /** Thrown when none of the configured places has a token. */
 export class NoToken extends NoKey {}

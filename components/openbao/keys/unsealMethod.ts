@@ -1,10 +1,10 @@
 // Decides who unseals the servers, and whether the unseal key is still the key that was verified. The
 // preflight checks and the steps read the cluster at different times, and both use these rules.
-import type { Facts } from "../../cluster/stepFacts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import type { SealStatus } from "../openBaoStatus";
-import { keyFingerprint } from "./proveKey";
-import type { Credential } from "./concealed";
+import type { Facts } from "../../cluster/stepFacts.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { SealStatus } from "../openBaoStatus.ts";
+import { keyFingerprint } from "./proveKey.ts";
+import type { Credential } from "./concealed.ts";
 
 /**
  * Who unseals a server. With "secret", this program uses the key or key shares in the key Secret or the
@@ -37,7 +37,7 @@ export function recordedUnsealMethod(unseal: Configured, journal: readonly Journ
   return newestProof(journal)?.observed.opener === "itself" ? "itself" : unseal;
 }
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     /** Any step writes this entry when it has tested a stored key that replaces the key holders. */
     "key-test": { file: never; facts: ProvenKey };

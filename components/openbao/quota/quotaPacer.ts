@@ -4,7 +4,7 @@
 // OpenBao counts requests in fixed intervals whose start a client cannot see. Requests that are spread evenly
 // fit into every interval, even if the process of the previous step has just been reading at the same pace.
 import { setTimeout as delay } from "node:timers/promises";
-import { quotaFor, QUOTAS_PATH, type Quota, type QuotaRules, type RequestPath } from "./quotaRules";
+import { quotaFor, QUOTAS_PATH, type Quota, type QuotaRules, type RequestPath } from "./quotaRules.ts";
 
 /**
  * The part of each interval that is left to the program's other requests, and to probes inside the pod: this

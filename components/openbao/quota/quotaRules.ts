@@ -1,7 +1,7 @@
 // Reads OpenBao's rate limit quotas, and finds the one that applies to a request. The rules follow
 // `queryQuota` in OpenBao's vault/quotas/quotas.go.
 import { setTimeout as delay } from "node:timers/promises";
-import { booleanAt, numberAt, textAt, textsAt } from "../../cluster/fields";
+import { booleanAt, numberAt, textAt, textsAt } from "../../cluster/fields.ts";
 
 export const QUOTAS_PATH = "sys/quotas/rate-limit";
 /** Spreads out the reads of the quotas themselves, because the rate that they may use is not known yet. */

@@ -1,9 +1,9 @@
 // Recognises a request that one of OpenBao's rate limit quotas has rejected, and repeats it. OpenBao applies a
 // quota before it handles the request, so even a request that changes something is safe to repeat.
 import { setTimeout as delay } from "node:timers/promises";
-import { docsPath } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { connectedTime } from "../../cluster/link/linkWatch";
+import { docsPath } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { connectedTime } from "../../cluster/link/linkWatch.ts";
 
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 2_000;

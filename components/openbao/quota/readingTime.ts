@@ -1,10 +1,10 @@
 // Tells the user how long a rate limit quota makes the reading of OpenBao's content take, and ends a reading
 // that would exceed its time limit.
-import { amount, clean } from "../../text/text";
-import { bao, docsPath } from "../../config/commands";
-import { withRemedy } from "../../config/remedy";
-import type { Backlog } from "./quotaPacer";
-import { QUOTAS_PATH, type Quota } from "./quotaRules";
+import { amount, clean } from "../../text/text.ts";
+import { bao, docsPath } from "../../config/commands.ts";
+import { withRemedy } from "../../config/remedy.ts";
+import type { Backlog } from "./quotaPacer.ts";
+import { QUOTAS_PATH, type Quota } from "./quotaRules.ts";
 
 /** A shorter wait is not worth a message. */
 const NOTICEABLE_SECONDS = 3;

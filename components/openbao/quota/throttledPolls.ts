@@ -1,9 +1,9 @@
 // Keeps the steps that poll the Raft leader below its rate limit quotas. Waiting out a rejection is not enough
 // there: a block also rejects the pod's readiness probe, unless its path is exempt.
-import { at } from "../../cluster/fields";
-import { encodePath, type OpenBaoCall, type StreamingOpenBao } from "../openBaoClient";
-import { quotaFor, readQuotaRules, type Quota, type QuotaRules } from "./quotaRules";
-import { pauseForQuota } from "./rateLimited";
+import { at } from "../../cluster/fields.ts";
+import { encodePath, type OpenBaoCall, type StreamingOpenBao } from "../openBaoClient.ts";
+import { quotaFor, readQuotaRules, type Quota, type QuotaRules } from "./quotaRules.ts";
+import { pauseForQuota } from "./rateLimited.ts";
 
 const USED_SHARE = 0.6;
 /** A request that would have to wait longer is sent at once, because the rest of the quota may suffice. */

@@ -7,8 +7,8 @@ import { once } from "node:events";
 import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
 import { pack } from "tar-stream";
-import { tarEntries } from "../../local/tarFile";
-import { StateReader } from "./snapshotEntries";
+import { tarEntries } from "../../local/tarFile.ts";
+import { StateReader } from "./snapshotEntries.ts";
 
 /** Matches the entries for the audit devices and for the real cluster's leader. */
 const AUDIT_OR_LEADER = /^core\/(?:audit|local-audit|lock|leader)(?:\/|$)/;

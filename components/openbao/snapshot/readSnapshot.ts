@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { TarProblem, TarReader, type TarMember } from "./tarMembers";
+import { TarProblem, TarReader, type TarMember } from "./tarMembers.ts";
 
 /** The files in the archive that `bao operator raft snapshot save` writes. No other file is allowed. */
 const MEMBERS = ["meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"] as const;

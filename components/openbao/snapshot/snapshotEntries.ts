@@ -1,11 +1,11 @@
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import type { OpenBao } from "../openBaoClient";
-import { SnapshotProblem } from "./readSnapshot";
-import { streamSnapshot } from "./snapshotTransfer";
-import { TarReader } from "./tarMembers";
-import type { Credential } from "../keys/concealed";
-import { firstField, prefixedRange } from "../protobuf";
+import type { OpenBao } from "../openBaoClient.ts";
+import { SnapshotProblem } from "./readSnapshot.ts";
+import { streamSnapshot } from "./snapshotTransfer.ts";
+import { TarReader } from "./tarMembers.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { firstField, prefixedRange } from "../protobuf.ts";
 
 /** The keys of a Raft store, and the total size of its entries in bytes. */
 export interface StoredEntries {

@@ -1,8 +1,8 @@
 import { createDecipheriv } from "node:crypto";
-import { keyBytes } from "../keys/shamir";
-import { SnapshotProblem, type SnapshotFacts } from "./readSnapshot";
-import { reveal, type Credential } from "../keys/concealed";
-import { firstField } from "../protobuf";
+import { keyBytes } from "../keys/shamir.ts";
+import { SnapshotProblem, type SnapshotFacts } from "./readSnapshot.ts";
+import { reveal, type Credential } from "../keys/concealed.ts";
+import { firstField } from "../protobuf.ts";
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;

@@ -5,10 +5,10 @@ import { link, open, readdir, rm, stat, type FileHandle } from "node:fs/promises
 import { basename, dirname, join } from "node:path";
 import { PassThrough, type Readable, type Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { mutating } from "../../cluster/failpoint";
-import { mutatingOpenBao, streaming, type OpenBao } from "../openBaoClient";
-import { readSnapshot, SnapshotProblem, type SnapshotFacts } from "./readSnapshot";
-import type { Credential } from "../keys/concealed";
+import { mutating } from "../../cluster/failpoint.ts";
+import { mutatingOpenBao, streaming, type OpenBao } from "../openBaoClient.ts";
+import { readSnapshot, SnapshotProblem, type SnapshotFacts } from "./readSnapshot.ts";
+import type { Credential } from "../keys/concealed.ts";
 
 const PATH = "/v1/sys/storage/raft/snapshot";
 

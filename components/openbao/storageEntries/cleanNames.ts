@@ -3,7 +3,7 @@
 // A name changes only if it has an empty segment, a segment ".", or a final slash. Each rule below states why OpenBao 2.4
 // to 2.6 makes no such name there. test/contract/storageEntries.test.ts sends such names to a real server, and then opens
 // everything that these rules leave out.
-import type { Mount } from "../passiveEngines";
+import type { Mount } from "../passiveEngines.ts";
 
 interface Rule {
   /** Matches the storage path of a folder, without the prefix of its mount or namespace. */

@@ -1,7 +1,7 @@
 // Refers to a storage entry in a message, and in the file that `inventory.namesFile` names.
 import { createHmac } from "node:crypto";
-import type { Mount } from "../passiveEngines";
-import { mountStorageOf } from "./cleanNames";
+import type { Mount } from "../passiveEngines.ts";
+import { mountStorageOf } from "./cleanNames.ts";
 
 /** Returns the id that messages show in place of a key, which may be confidential. */
 export function entryId(hmacKey: Buffer, key: string): string {

@@ -3,12 +3,12 @@
 // File storage cleans a key before it makes a file name of it, so `bao operator migrate` copies the entry "a//b" as "a/b".
 // The bytes are equal, but the server asks for "a//b", and Raft no longer finds it. OpenBao's barrier binds each ciphertext
 // to its original key, so exactly these entries fail to decrypt under the name that a listing shows.
-import { at, textsAt } from "../../cluster/fields";
-import { ReadWindow } from "../inventory/readWindow";
-import { TaskStack } from "../inventory/taskStack";
-import type { Credential } from "../keys/concealed";
-import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from "../openBaoClient";
-import { UnexpectedReply } from "../openBaoStatus";
+import { at, textsAt } from "../../cluster/fields.ts";
+import { ReadWindow } from "../inventory/readWindow.ts";
+import { TaskStack } from "../inventory/taskStack.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from "../openBaoClient.ts";
+import { UnexpectedReply } from "../openBaoStatus.ts";
 
 /** The permissions that the proof needs. They have no effect on a server without `raw_storage_endpoint`. */
 export const RAW_STORAGE = {

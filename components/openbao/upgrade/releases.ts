@@ -1,5 +1,5 @@
 // The releases of OpenBao to which this program leads its users after the migration, and their images.
-import { isAtLeast } from "../../text/version";
+import { isAtLeast } from "../../text/version.ts";
 
 /** The newest release that this program is tested with. OpenBao fixes only its newest minor version. */
 export const CURRENT_RELEASE = "2.7.4";

@@ -1,13 +1,13 @@
 // Asks a running server whether its store uses something that an upgrade to OpenBao 2.7 takes away. It reads no secret.
 import { posix } from "node:path";
-import { textAt } from "../../cluster/fields";
-import type { StoreUse } from "../../cluster/stepFacts";
-import { clean } from "../../text/text";
-import { sampleOf } from "../differences/differences";
-import type { Credential } from "../keys/concealed";
-import { logsOfDevices, readAuditDevices } from "../neededFiles";
-import type { OpenBao } from "../openBaoClient";
-import { listMounts } from "../passiveEngines";
+import { textAt } from "../../cluster/fields.ts";
+import type { StoreUse } from "../../cluster/stepFacts.ts";
+import { clean } from "../../text/text.ts";
+import { sampleOf } from "../differences/differences.ts";
+import type { Credential } from "../keys/concealed.ts";
+import { logsOfDevices, readAuditDevices } from "../neededFiles.ts";
+import type { OpenBao } from "../openBaoClient.ts";
+import { listMounts } from "../passiveEngines.ts";
 
 /** The auth methods and secrets engines that 2.4 to 2.6 have built in, and 2.7 has not. */
 const REMOVED_TYPES: readonly string[] = ["ldap", "openldap", "kerberos", "radius"];

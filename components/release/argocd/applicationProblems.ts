@@ -1,12 +1,12 @@
 // Finds the settings of an Application and its AppProject that would keep this program's syncs from working.
-import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import { ARGO } from "./argoApplications";
-import { sourcesOf, type ServerApplication } from "./serverApplication";
-import { pinSources } from "./syncOperation";
-import { OWNED_VALUES } from "../../chart/modes";
+import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import { ARGO } from "./argoApplications.ts";
+import { sourcesOf, type ServerApplication } from "./serverApplication.ts";
+import { pinSources } from "./syncOperation.ts";
+import { OWNED_VALUES } from "../../chart/modes.ts";
 
 /** Names the Helm parameters that set a value of the migration. Parameters take precedence over all values. */
 export function overridingParameters(found: ServerApplication): string[] {

@@ -1,23 +1,23 @@
 // Asks Argo CD's application controller to refresh or sync an Application, and waits for the result.
 import { randomUUID } from "node:crypto";
-import { kubectl } from "../../config/commands";
-import { at, listAt, nameOf, textAt } from "../../cluster/fields";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import { Refused, type StepContext } from "../../run/step";
-import { adviseOnTimeout, until } from "../../run/until";
+import { kubectl } from "../../config/commands.ts";
+import { at, listAt, nameOf, textAt } from "../../cluster/fields.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { adviseOnTimeout, until } from "../../run/until.ts";
 import {
   allApplications,
   applicationPath,
   childEntry,
   describeApplication,
   findParent,
-} from "./argoApplications";
-import { isEntryFor } from "./serverObjects";
-import { isSyncing, startPatch } from "./syncBlock";
-import { operationId, ownOperation, type Sync } from "./syncOperation";
-import { withoutLeaseCheck } from "../../access/uncheckedWriter";
+} from "./argoApplications.ts";
+import { isEntryFor } from "./serverObjects.ts";
+import { isSyncing, startPatch } from "./syncBlock.ts";
+import { operationId, ownOperation, type Sync } from "./syncOperation.ts";
+import { withoutLeaseCheck } from "../../access/uncheckedWriter.ts";
 
 const REFRESH = "argocd.argoproj.io/refresh";
 const IS_CONTROLLER_RUNNING = "Check that Argo CD's application controller and repo server are running.";

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
-import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import type { ReleaseName } from "../release";
-import { snippetOf, type Remedy } from "../../config/remedy";
-import { COMPARE_OPTIONS, mayDiffOnServer, usersCompareOptions } from "./compareOptions";
-import { toYaml } from "../../text/toYaml";
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields.ts";
+import { itemsOf, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import type { ReleaseName } from "../release.ts";
+import { snippetOf, type Remedy } from "../../config/remedy.ts";
+import { COMPARE_OPTIONS, mayDiffOnServer, usersCompareOptions } from "./compareOptions.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 export const ARGO = "/apis/argoproj.io/v1alpha1";
 export const APPLICATIONS = `${ARGO}/applications`;

@@ -1,7 +1,7 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import { kubePermissions, type KubePermission } from "../../cluster/permission";
-import type { ReleaseName } from "../release";
-import { applicationsOf } from "./argoApplications";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { kubePermissions, type KubePermission } from "../../cluster/permission.ts";
+import type { ReleaseName } from "../release.ts";
+import { applicationsOf } from "./argoApplications.ts";
 
 /**
  * The permissions that delivery external needs in the namespace of each Argo CD Application that deploys the

@@ -1,9 +1,9 @@
-import { at, listAt, textAt } from "../../cluster/fields";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
+import { at, listAt, textAt } from "../../cluster/fields.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { until, adviseOnTimeout } from "../../run/until.ts";
 import {
   applicationPath,
   applicationsOf,
@@ -11,12 +11,12 @@ import {
   syncOwner,
   hasAutoSync,
   type SyncOwner,
-} from "./argoApplications";
-import { pauseSecretPath } from "../pause/pauseSecret";
-import { PERMANENT_DIFF_ADVICE } from "./comparison";
-import { refreshApplication, waitForRunningSync } from "./applicationRequests";
-import { NOTE } from "../../run/stepEvents";
-import { configMapName } from "../../chart/objects";
+} from "./argoApplications.ts";
+import { pauseSecretPath } from "../pause/pauseSecret.ts";
+import { PERMANENT_DIFF_ADVICE } from "./comparison.ts";
+import { refreshApplication, waitForRunningSync } from "./applicationRequests.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { configMapName } from "../../chart/objects.ts";
 
 /**
  * An annotation on the pause Secret. It records each Application's original `spec.syncPolicy.automated`,

@@ -1,42 +1,42 @@
-import { textAt } from "../../cluster/fields";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { logProgress, Refused, type Obstacle, type StepContext } from "../../run/step";
-import { adviseOnTimeout, until } from "../../run/until";
-import type { Delivery } from "../delivery";
-import { pauseSecretPath, removePauseSecret, secretData, writePauseSecret } from "../pause/pauseSecret";
-import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
-import { readRelease } from "../releaseReader";
-import { patchOverlay, removeLayers, writeOverlay } from "../values/layers";
-import { valuesRecord } from "../values/originalValues";
-import { raftLayer, readSetNodeId } from "../values/raftLayer";
-import { applicationError } from "./applicationProblems";
+import { textAt } from "../../cluster/fields.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { logProgress, Refused, type Obstacle, type StepContext } from "../../run/step.ts";
+import { adviseOnTimeout, until } from "../../run/until.ts";
+import type { Delivery } from "../delivery.ts";
+import { pauseSecretPath, removePauseSecret, secretData, writePauseSecret } from "../pause/pauseSecret.ts";
+import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release.ts";
+import { readRelease } from "../releaseReader.ts";
+import { patchOverlay, removeLayers, writeOverlay } from "../values/layers.ts";
+import { valuesRecord } from "../values/originalValues.ts";
+import { raftLayer, readSetNodeId } from "../values/raftLayer.ts";
+import { applicationError } from "./applicationProblems.ts";
 import {
   patchWhenIdle,
   refreshApplication,
   runSync,
   terminateSync,
   waitForRunningSync,
-} from "./applicationRequests";
-import { applicationPath, describeApplication, applicationsOf } from "./argoApplications";
-import { argocdFacts } from "./argocdFacts";
-import { pauseSync, resumeSync } from "./argoSync";
-import { overrideValues, PIN_KEY, readApplication, readPin, SYNC_STATE, type Pin } from "./pinnedRelease";
-import { serverApplication } from "./serverApplication";
-import { objectsByWave, objectsToAdd, serverObjects, unsyncedObjects } from "./serverObjects";
-import { blockSyncs } from "./blockSyncs";
-import { whoSynced } from "./brokenPause";
-import { avoidWebhooks, compareWithGit, PERMANENT_DIFF_ADVICE, setServerSideDiff } from "./comparison";
-import { unblockPatch } from "./syncBlock";
-import { pinSources, syncWith, type Sync } from "./syncOperation";
-import { argocdLanding } from "./argocdLanding";
-import { remedyOf } from "../../config/remedy";
-import { NOTE } from "../../run/stepEvents";
-import { untilApplied } from "../untilApplied";
-import { syncedEdits } from "./syncedEdits";
-import { UNLESS_SHARED } from "../deliveryAdvice";
-import { valueIn, VALUES } from "../../chart/values";
-import { pinnedValues } from "../fileStorage/pins";
+} from "./applicationRequests.ts";
+import { applicationPath, describeApplication, applicationsOf } from "./argoApplications.ts";
+import { argocdFacts } from "./argocdFacts.ts";
+import { pauseSync, resumeSync } from "./argoSync.ts";
+import { overrideValues, PIN_KEY, readApplication, readPin, SYNC_STATE, type Pin } from "./pinnedRelease.ts";
+import { serverApplication } from "./serverApplication.ts";
+import { objectsByWave, objectsToAdd, serverObjects, unsyncedObjects } from "./serverObjects.ts";
+import { blockSyncs } from "./blockSyncs.ts";
+import { whoSynced } from "./brokenPause.ts";
+import { avoidWebhooks, compareWithGit, PERMANENT_DIFF_ADVICE, setServerSideDiff } from "./comparison.ts";
+import { unblockPatch } from "./syncBlock.ts";
+import { pinSources, syncWith, type Sync } from "./syncOperation.ts";
+import { argocdLanding } from "./argocdLanding.ts";
+import { remedyOf } from "../../config/remedy.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { untilApplied } from "../untilApplied.ts";
+import { syncedEdits } from "./syncedEdits.ts";
+import { UNLESS_SHARED } from "../deliveryAdvice.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
+import { pinnedValues } from "../fileStorage/pins.ts";
 
 /**
  * The delivery for a chart that Argo CD renders from a Helm source. During the pause, automatic sync is off and other

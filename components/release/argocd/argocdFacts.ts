@@ -1,11 +1,11 @@
-import { GENERAL_ADVICE } from "../deliveryAdvice";
-import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
-import { externalFacts } from "../external/externalFacts";
-import { ARGOCD_PERMISSIONS, argoPermissions } from "./argoPermissions";
-import { whyPauseIsBroken } from "./brokenPause";
-import { pinnedRelease, readPin } from "./pinnedRelease";
-import { upgradeWithArgoCd } from "../upgradeAdvice";
-import { noServer } from "../liveRelease";
+import { GENERAL_ADVICE } from "../deliveryAdvice.ts";
+import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts.ts";
+import { externalFacts } from "../external/externalFacts.ts";
+import { ARGOCD_PERMISSIONS, argoPermissions } from "./argoPermissions.ts";
+import { whyPauseIsBroken } from "./brokenPause.ts";
+import { pinnedRelease, readPin } from "./pinnedRelease.ts";
+import { upgradeWithArgoCd } from "../upgradeAdvice.ts";
+import { noServer } from "../liveRelease.ts";
 
 export const argocdFacts: DeliveryFacts = {
   who: "Argo CD",

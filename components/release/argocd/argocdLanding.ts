@@ -1,27 +1,27 @@
 // Argo CD compares the live objects with what Git renders. So its verdict shows whether Git has the values
 // that are running, without reading any file.
-import { Refused, type Obstacle, type StepContext } from "../../run/step";
-import type { OverrideLanding } from "../landing";
-import { applicationError } from "./applicationProblems";
-import { refreshParents } from "./applicationRequests";
-import { blockSyncs } from "./blockSyncs";
-import { compareWithGit } from "./comparison";
-import { describeApplication } from "./argoApplications";
-import { overrideValues, readApplication } from "./pinnedRelease";
-import { serverApplication } from "./serverApplication";
-import { unsyncedObjects } from "./serverObjects";
-import { valuesSource } from "./valuesSource";
-import { amount } from "../../text/text";
-import { liveRelease, noServer } from "../liveRelease";
-import { wantedReplicas, wantsRaft, type DesiredValues } from "../release";
-import { hasMigrationValues } from "../values/originalValues";
-import { whyPauseIsBroken } from "./brokenPause";
-import { NotMerged } from "../../run/awaitedMerge";
-import { isEntryOf } from "../../cluster/journal";
-import { docsPath } from "../../config/commands";
-import { UNLESS_SHARED } from "../deliveryAdvice";
-import { askForPins } from "../fileStorage/askForPins";
-import { readLiveServer } from "../fileStorage/liveServer";
+import { Refused, type Obstacle, type StepContext } from "../../run/step.ts";
+import type { OverrideLanding } from "../landing.ts";
+import { applicationError } from "./applicationProblems.ts";
+import { refreshParents } from "./applicationRequests.ts";
+import { blockSyncs } from "./blockSyncs.ts";
+import { compareWithGit } from "./comparison.ts";
+import { describeApplication } from "./argoApplications.ts";
+import { overrideValues, readApplication } from "./pinnedRelease.ts";
+import { serverApplication } from "./serverApplication.ts";
+import { unsyncedObjects } from "./serverObjects.ts";
+import { valuesSource } from "./valuesSource.ts";
+import { amount } from "../../text/text.ts";
+import { liveRelease, noServer } from "../liveRelease.ts";
+import { wantedReplicas, wantsRaft, type DesiredValues } from "../release.ts";
+import { hasMigrationValues } from "../values/originalValues.ts";
+import { whyPauseIsBroken } from "./brokenPause.ts";
+import { NotMerged } from "../../run/awaitedMerge.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { docsPath } from "../../config/commands.ts";
+import { UNLESS_SHARED } from "../deliveryAdvice.ts";
+import { askForPins } from "../fileStorage/askForPins.ts";
+import { readLiveServer } from "../fileStorage/liveServer.ts";
 
 const NEW_DEFAULTS =
   "If the diff selects another storage, or OpenBao 2.7 or later, do not sync yet. A newer chart has these defaults, and the server would not open its files.";

@@ -1,9 +1,9 @@
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { StepContext } from "../../run/step";
-import { patchWhenIdle } from "./applicationRequests";
-import { whoSynced } from "./brokenPause";
-import { readPin } from "./pinnedRelease";
-import { blockPatch } from "./syncBlock";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { StepContext } from "../../run/step.ts";
+import { patchWhenIdle } from "./applicationRequests.ts";
+import { whoSynced } from "./brokenPause.ts";
+import { readPin } from "./pinnedRelease.ts";
+import { blockPatch } from "./syncBlock.ts";
 
 /**
  * Blocks the syncs of the Application if it is paused. It does not after somebody else's sync, because the block

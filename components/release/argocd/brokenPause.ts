@@ -1,19 +1,19 @@
 // Detects that somebody has synced the paused Application, or has switched its automatic sync on again.
-import { own } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { at, booleanAt, listAt, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import type { Obstacle } from "../../run/step";
-import type { ReleaseName } from "../release";
-import { describeApplication, hasAutoSync } from "./argoApplications";
-import { readPin, type Pin } from "./pinnedRelease";
-import { isEntryFor, serverObjects } from "./serverObjects";
-import { isBlocked } from "./syncBlock";
-import { INITIATOR, operationId } from "./syncOperation";
-import { isEntryOf, isOfMigration, ROLLBACK_END } from "../../cluster/journal";
-import { readJournalOf } from "../../run/releaseJournal";
+import { own } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { at, booleanAt, listAt, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import type { Obstacle } from "../../run/step.ts";
+import type { ReleaseName } from "../release.ts";
+import { describeApplication, hasAutoSync } from "./argoApplications.ts";
+import { readPin, type Pin } from "./pinnedRelease.ts";
+import { isEntryFor, serverObjects } from "./serverObjects.ts";
+import { isBlocked } from "./syncBlock.ts";
+import { INITIATOR, operationId } from "./syncOperation.ts";
+import { isEntryOf, isOfMigration, ROLLBACK_END } from "../../cluster/journal.ts";
+import { readJournalOf } from "../../run/releaseJournal.ts";
 
 export const REPAIR_PAUSE: readonly RemedyPart[] = [
   "Pause the Application again, with the Helm values of the migration:",

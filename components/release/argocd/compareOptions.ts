@@ -1,6 +1,6 @@
 // An annotation on an Application decides whether Argo CD compares its objects by server-side dry runs. This program
 // appends its own choice to the user's options, so that any later run can remove it again.
-import { labelsAt, textsAt } from "../../cluster/fields";
+import { labelsAt, textsAt } from "../../cluster/fields.ts";
 
 export const COMPARE_OPTIONS = "argocd.argoproj.io/compare-options";
 /** Argo CD ignores this option. It marks the one before it as this program's. */

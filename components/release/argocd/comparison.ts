@@ -4,20 +4,20 @@
 // those are older than the cluster, as with Argo CD 3.1 on Kubernetes 1.34, a StatefulSet stays OutOfSync after every
 // sync. This program then asks Argo CD for a server-side diff, in which the API server makes the prediction.
 import { isDeepStrictEqual } from "node:util";
-import { at, listAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { StepContext } from "../../run/step";
-import { refreshApplication, waitForRunningSync } from "./applicationRequests";
-import { applicationPath, applicationSetOf, type Server } from "./argoApplications";
+import { at, listAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { StepContext } from "../../run/step.ts";
+import { refreshApplication, waitForRunningSync } from "./applicationRequests.ts";
+import { applicationPath, applicationSetOf, type Server } from "./argoApplications.ts";
 import {
   COMPARE_OPTIONS,
   diffPatch,
   usersCompareOptions,
   usesServerSideApply,
   type ServerSideDiff,
-} from "./compareOptions";
-import { hasSeveralSources } from "./serverApplication";
-import { unsyncedObjects } from "./serverObjects";
+} from "./compareOptions.ts";
+import { hasSeveralSources } from "./serverApplication.ts";
+import { unsyncedObjects } from "./serverObjects.ts";
 
 export const PERMANENT_DIFF_ADVICE = `If a difference remains after a sync, give the Application the annotation ${COMPARE_OPTIONS}: ServerSideDiff=true, or add the field to its ignoreDifferences.`;
 

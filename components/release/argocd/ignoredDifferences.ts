@@ -1,9 +1,9 @@
 // Decides which fields the rules in an Application's `ignoreDifferences` cover.
 import { isDeepStrictEqual } from "node:util";
-import { managersAt } from "../../cluster/fieldOwners";
-import { at, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { Edit } from "../edits/edit";
+import { managersAt } from "../../cluster/fieldOwners.ts";
+import { at, listAt, nameOf, textAt, textsAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { Edit } from "../edits/edit.ts";
 
 /** Returns the rules that apply to an object. A rule without a group is about the core API group. */
 export function rulesFor(application: unknown, object: KubeObject): unknown[] {

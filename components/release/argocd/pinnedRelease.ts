@@ -1,16 +1,16 @@
 // Stores in the pause Secret what this program needs to sync the Application during the pause, and reads the
 // release from it.
-import { labelsAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { liveRelease } from "../liveRelease";
-import { pauseSecretPath, storedIn } from "../pause/pauseSecret";
-import type { Release, ReleaseName } from "../release";
-import { applyLayers, readLayers } from "../values/layers";
-import { merged } from "../values/mergeValues";
-import type { SyncResource } from "./serverObjects";
-import type { PinnedSources } from "./syncOperation";
-import { serverApplication } from "./serverApplication";
+import { labelsAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { liveRelease } from "../liveRelease.ts";
+import { pauseSecretPath, storedIn } from "../pause/pauseSecret.ts";
+import type { Release, ReleaseName } from "../release.ts";
+import { applyLayers, readLayers } from "../values/layers.ts";
+import { merged } from "../values/mergeValues.ts";
+import type { SyncResource } from "./serverObjects.ts";
+import type { PinnedSources } from "./syncOperation.ts";
+import { serverApplication } from "./serverApplication.ts";
 
 /** The key of the pause Secret that contains the `Pin`. Inline Helm values may contain secrets. */
 export const PIN_KEY = "argocd.json";

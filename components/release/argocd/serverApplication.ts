@@ -1,12 +1,12 @@
 // Finds the Argo CD Application that deploys the server, and the one of its sources that renders the chart.
-import { at, labelsAt, listAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
-import { applicationsOf, deploysHere, describeApplication } from "./argoApplications";
-import { chartName, detectWrapper, helmSources } from "../values/wrapperChart";
-import type { ReleaseName } from "../release";
-import { Refused } from "../../run/step";
+import { at, labelsAt, listAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { applicationsOf, deploysHere, describeApplication } from "./argoApplications.ts";
+import { chartName, detectWrapper, helmSources } from "../values/wrapperChart.ts";
+import type { ReleaseName } from "../release.ts";
+import { Refused } from "../../run/step.ts";
 
 /** An Application that renders the server with Helm, so that a sync can override its values. */
 export interface ServerApplication {

@@ -1,9 +1,9 @@
 // Lists the objects of the chart that depend on the Helm values for Raft. This program syncs only these, so
 // that Argo CD runs no hook, and applies nothing else of the Application.
-import { booleanAt, listAt, numberAt, textAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { Server } from "./argoApplications";
-import { addedObjects, changedObjects } from "../../chart/objects";
+import { booleanAt, listAt, numberAt, textAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { Server } from "./argoApplications.ts";
+import { addedObjects, changedObjects } from "../../chart/objects.ts";
 
 /** Identifies an object in `operation.sync.resources`. Argo CD ignores one that the chart does not render. */
 export interface SyncResource {

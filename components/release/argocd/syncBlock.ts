@@ -1,9 +1,9 @@
 // Argo CD runs one operation of an Application at a time, and refuses every other sync until it has ended. So this
 // program blocks syncs with an operation that does not end: a dry run that waits for its retry (docs/adr/0021).
-import { at, listAt, textAt } from "../../cluster/fields";
-import { record } from "../../openbao/openBaoStatus";
-import { exactPatch } from "../values/originalValues";
-import { operationId, ownOperation } from "./syncOperation";
+import { at, listAt, textAt } from "../../cluster/fields.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { exactPatch } from "../values/originalValues.ts";
+import { operationId, ownOperation } from "./syncOperation.ts";
 
 /** The id of the blocking operation. Applications store it, so it has a version. */
 const BLOCK_ID = "sync-block-v1";

@@ -1,14 +1,14 @@
 // Builds the sync operations with which this program applies Helm values. An operation names its own sources,
 // as Argo CD's rollback does, so the Application's spec stays as it is in Git.
 import { parse } from "yaml";
-import { at, isMap, listAt, textAt, textsAt } from "../../cluster/fields";
-import { record } from "../../openbao/openBaoStatus";
-import { GO_YAML } from "../values/goYaml";
-import { mergedChanges } from "../values/mergeValues";
-import { hasSeveralSources, sourcesOf, type ServerApplication } from "./serverApplication";
-import type { SyncResource } from "./serverObjects";
-import { SERVICE_VALUES, serviceValuesIn, type ServiceValue } from "../values/serviceValues";
-import { helmText } from "../values/helmText";
+import { at, isMap, listAt, textAt, textsAt } from "../../cluster/fields.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { GO_YAML } from "../values/goYaml.ts";
+import { mergedChanges } from "../values/mergeValues.ts";
+import { hasSeveralSources, sourcesOf, type ServerApplication } from "./serverApplication.ts";
+import type { SyncResource } from "./serverObjects.ts";
+import { SERVICE_VALUES, serviceValuesIn, type ServiceValue } from "../values/serviceValues.ts";
+import { helmText } from "../values/helmText.ts";
 
 /** The name under which Argo CD shows this program's syncs. */
 export const INITIATOR = "openbao-raft-migration";

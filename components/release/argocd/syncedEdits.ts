@@ -1,9 +1,9 @@
 // Finds the edits that this program's next sync would undo. Argo CD keeps no manifest in the cluster, but a client-side
 // apply leaves one in an annotation of each object. Otherwise only the field managers show an edit.
-import { at, isMap, labelsAt, nameOf, textsAt } from "../../cluster/fields";
-import { managersAt, managersOf } from "../../cluster/fieldOwners";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
+import { at, isMap, labelsAt, nameOf, textsAt } from "../../cluster/fields.ts";
+import { managersAt, managersOf } from "../../cluster/fieldOwners.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
 import {
   editsBetween,
   isSetByHand,
@@ -12,17 +12,17 @@ import {
   UNKNOWN_VALUE,
   type Comparison,
   type Edit,
-} from "../edits/edit";
-import { liveServerObjects } from "../edits/liveObject";
-import { objectEdits } from "../edits/objectEdits";
-import { LAST_APPLIED, lastApplied } from "../edits/otherAppliers";
-import { contentOf } from "../record/manifestObjects";
-import type { ReleaseName } from "../release";
-import { mayCover, rulesFor } from "./ignoredDifferences";
-import { readPin } from "./pinnedRelease";
-import { findServerApplication } from "./serverApplication";
-import { serverObjects, unsyncedObjects } from "./serverObjects";
-import { uiService } from "../../chart/objects";
+} from "../edits/edit.ts";
+import { liveServerObjects } from "../edits/liveObject.ts";
+import { objectEdits } from "../edits/objectEdits.ts";
+import { LAST_APPLIED, lastApplied } from "../edits/otherAppliers.ts";
+import { contentOf } from "../record/manifestObjects.ts";
+import type { ReleaseName } from "../release.ts";
+import { mayCover, rulesFor } from "./ignoredDifferences.ts";
+import { readPin } from "./pinnedRelease.ts";
+import { findServerApplication } from "./serverApplication.ts";
+import { serverObjects, unsyncedObjects } from "./serverObjects.ts";
+import { uiService } from "../../chart/objects.ts";
 
 const KUBECTL_APPLY = "kubectl-client-side-apply";
 /** Matches the fields that the chart renders with any values. */

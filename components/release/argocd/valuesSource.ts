@@ -1,12 +1,12 @@
 // Describes where an Application takes the server's Helm values from: its inline values, and its values files.
 import { posix } from "node:path";
-import { at, nameOf, textAt, textsAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import type { ValuesFile, ValuesSource } from "../landing";
-import { chartName } from "../values/wrapperChart";
-import type { ServerApplication } from "./serverApplication";
-import { inlineValues, pinSources } from "./syncOperation";
+import { at, nameOf, textAt, textsAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import type { ValuesFile, ValuesSource } from "../landing.ts";
+import { chartName } from "../values/wrapperChart.ts";
+import type { ServerApplication } from "./serverApplication.ts";
+import { inlineValues, pinSources } from "./syncOperation.ts";
 
 export function valuesSource(found: ServerApplication): ValuesSource {
   const { sources, isList, chartSource, valuePaths } = pinSources(found);

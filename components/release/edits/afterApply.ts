@@ -1,5 +1,5 @@
 // Predicts the content of an object after a manifest was applied that has not changed since the last apply.
-import { at, isMap } from "../../cluster/fields";
+import { at, isMap } from "../../cluster/fields.ts";
 
 /** "patch" is the three-way strategic merge patch of Helm 3 and of `kubectl apply`. */
 export type ApplyMethod = "patch" | "server-side" | "replace";

@@ -1,8 +1,8 @@
 // Words an edit for a message. A text is shown only if its field is known to hold no secret.
-import type { FieldStep } from "../../cluster/fieldOwners";
-import { isMap, textAt } from "../../cluster/fields";
-import { clean } from "../../text/text";
-import { CONFIG_FIELD, titleOf, UNKNOWN_VALUE, type Edit } from "./edit";
+import type { FieldStep } from "../../cluster/fieldOwners.ts";
+import { isMap, textAt } from "../../cluster/fields.ts";
+import { clean } from "../../text/text.ts";
+import { CONFIG_FIELD, titleOf, UNKNOWN_VALUE, type Edit } from "./edit.ts";
 
 // The patterns match whole keys of a field's path, and never the name of a variable or of another item of a list.
 /** Below these keys, everything is the user's own text, and so are the keys. */

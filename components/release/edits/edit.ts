@@ -1,10 +1,10 @@
-import { isOurs, managersAt } from "../../cluster/fieldOwners";
-import { nameOf } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { isSameConfig } from "../../openbao/config/sameConfig";
-import { fieldChanges, type FieldChange } from "../record/fieldDrift";
-import { contentOf } from "../record/manifestObjects";
-import { ACTIVE_LABEL, CONFIG_KEY } from "../../chart/objects";
+import { isOurs, managersAt } from "../../cluster/fieldOwners.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { isSameConfig } from "../../openbao/config/sameConfig.ts";
+import { fieldChanges, type FieldChange } from "../record/fieldDrift.ts";
+import { contentOf } from "../record/manifestObjects.ts";
+import { ACTIVE_LABEL, CONFIG_KEY } from "../../chart/objects.ts";
 
 /** A field that applying the chart changes from `live` to `wanted`. The field is empty if it is the whole object. */
 export interface Edit extends FieldChange {

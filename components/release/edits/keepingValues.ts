@@ -1,13 +1,13 @@
 // Finds the Helm values with which the official chart renders an edit. They are printed, so none may be secret.
 import { isDeepStrictEqual } from "node:util";
-import { at, listAt, nameOf, textAt } from "../../cluster/fields";
-import { serverContainer } from "../../cluster/serverContainer";
-import { record } from "../../openbao/openBaoStatus";
-import { merged } from "../values/mergeValues";
-import { hiddenTexts } from "./describeEdit";
-import { SERVER_FIELD, type Edit } from "./edit";
-import { uiService } from "../../chart/objects";
-import { helmValues, storageValue, valueIn, VALUES } from "../../chart/values";
+import { at, listAt, nameOf, textAt } from "../../cluster/fields.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { merged } from "../values/mergeValues.ts";
+import { hiddenTexts } from "./describeEdit.ts";
+import { SERVER_FIELD, type Edit } from "./edit.ts";
+import { uiService } from "../../chart/objects.ts";
+import { helmValues, storageValue, valueIn, VALUES } from "../../chart/values.ts";
 
 type Values = Record<string, unknown>;
 type Probe = "readinessProbe" | "livenessProbe";

@@ -1,8 +1,8 @@
-import { nameOf } from "../../cluster/fields";
-import { KubeError, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { collectionPath } from "../../cluster/paths";
-import { servingObjects } from "../../chart/objects";
+import { nameOf } from "../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { collectionPath } from "../../cluster/paths.ts";
+import { servingObjects } from "../../chart/objects.ts";
 
 /** The kinds that the documented Roles may list, but not get. */
 const LISTED: readonly string[] = ["Ingress", "HTTPRoute", "TLSRoute", "Route", "CronJob"];

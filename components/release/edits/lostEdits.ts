@@ -1,25 +1,25 @@
 // Decides which edits stop a run, and tells the user how to keep them or give them up.
 import { createHash } from "node:crypto";
-import { listAt, numberAt, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath, statefulSetsPath } from "../../cluster/paths";
-import { serverContainer } from "../../cluster/serverContainer";
-import { clean } from "../../text/text";
-import { kubectl, setConfig } from "../../config/commands";
-import { snippetOf, type RemedyPart } from "../../config/remedy";
-import { tagOf, versionIn } from "../../openbao/imageTag";
-import type { Obstacle } from "../../run/step";
-import { deliveryOf } from "../deliveryOf";
-import { ownValues, wantsRaft, type Release, type ReleaseName } from "../release";
-import { mergedChanges } from "../values/mergeValues";
-import { describeEdit } from "./describeEdit";
-import { CONFIG_FIELD, placeOf, type Comparison, type Edit } from "./edit";
-import { howToUndo } from "./undoEdit";
-import { isBeyondValues, isServerImage, keepingValues } from "./keepingValues";
-import { CONFIG_KEY, configMapName } from "../../chart/objects";
-import { helmValues, VALUES } from "../../chart/values";
-import { toYaml } from "../../text/toYaml";
+import { listAt, numberAt, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath, statefulSetsPath } from "../../cluster/paths.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { clean } from "../../text/text.ts";
+import { kubectl, setConfig } from "../../config/commands.ts";
+import { snippetOf, type RemedyPart } from "../../config/remedy.ts";
+import { tagOf, versionIn } from "../../openbao/imageTag.ts";
+import type { Obstacle } from "../../run/step.ts";
+import { deliveryOf } from "../deliveryOf.ts";
+import { ownValues, wantsRaft, type Release, type ReleaseName } from "../release.ts";
+import { mergedChanges } from "../values/mergeValues.ts";
+import { describeEdit } from "./describeEdit.ts";
+import { CONFIG_FIELD, placeOf, type Comparison, type Edit } from "./edit.ts";
+import { howToUndo } from "./undoEdit.ts";
+import { isBeyondValues, isServerImage, keepingValues } from "./keepingValues.ts";
+import { CONFIG_KEY, configMapName } from "../../chart/objects.ts";
+import { helmValues, VALUES } from "../../chart/values.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 /** The release whose objects are compared. */
 export interface EditedRelease {

@@ -1,13 +1,13 @@
-import { dryRun } from "../../cluster/dryRun";
-import { managersAt, managersOf } from "../../cluster/fieldOwners";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
-import { contentOf } from "../record/manifestObjects";
-import { exactPatch } from "../values/originalValues";
-import { afterApply, type ApplyMethod } from "./afterApply";
-import { hiddenTexts } from "./describeEdit";
-import { editsBetween, isSetByHand, overlaps, type Edit } from "./edit";
+import { dryRun } from "../../cluster/dryRun.ts";
+import { managersAt, managersOf } from "../../cluster/fieldOwners.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { contentOf } from "../record/manifestObjects.ts";
+import { exactPatch } from "../values/originalValues.ts";
+import { afterApply, type ApplyMethod } from "./afterApply.ts";
+import { hiddenTexts } from "./describeEdit.ts";
+import { editsBetween, isSetByHand, overlaps, type Edit } from "./edit.ts";
 
 /** Shorter texts are too likely to be ordinary words of a message. */
 const MIN_SECRET_LENGTH = 6;

@@ -1,11 +1,11 @@
 // Keeps the server's objects from before an apply in the pause Secret, because another run may have to compare them.
 import { isDeepStrictEqual } from "node:util";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { StepContext } from "../../run/step";
-import { deliveryOf } from "../deliveryOf";
-import { pauseSecretPath, secretData, storedIn } from "../pause/pauseSecret";
-import { liveServerObjects } from "./liveObject";
-import { withLaterEdits } from "./unplannedChanges";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { StepContext } from "../../run/step.ts";
+import { deliveryOf } from "../deliveryOf.ts";
+import { pauseSecretPath, secretData, storedIn } from "../pause/pauseSecret.ts";
+import { liveServerObjects } from "./liveObject.ts";
+import { withLaterEdits } from "./unplannedChanges.ts";
 
 /** The key of the pause Secret with the objects from before an apply. Its name has the version of the format. */
 const BEFORE_KEY = "objects-before-1.json";

@@ -1,8 +1,8 @@
 // Tells a tool that applies the chart without Helm from somebody who has applied an edited object by hand.
-import { managersOf, toFieldOwner } from "../../cluster/fieldOwners";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
-import { helmOwnerOf } from "../record/helmName";
+import { managersOf, toFieldOwner } from "../../cluster/fieldOwners.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { helmOwnerOf } from "../record/helmName.ts";
 
 export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 const APPLIES_WITHOUT_HELM =

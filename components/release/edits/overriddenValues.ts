@@ -1,22 +1,22 @@
 // Finds a post-renderer that overrides what the migration's Helm values change: the number of replicas, the storage in the
 // server's config, or the node id.
-import { at, listAt, nameOf, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { serverContainer } from "../../cluster/serverContainer";
-import type { MigrationMethod } from "../../config/migrationMethod";
-import { record } from "../../openbao/openBaoStatus";
-import type { Obstacle } from "../../run/step";
-import { amount } from "../../text/text";
-import { deliveryOf } from "../deliveryOf";
-import { storageTypeIn } from "../liveRelease";
-import { appliedByHelm } from "../record/appliedByHelm";
-import type { HelmRecord } from "../record/helmRecord";
-import { objectsOf } from "../record/manifestObjects";
-import { dependencyWith } from "../record/manifestParts";
-import { effectiveValues, wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release";
-import { CONFIG_KEY, configMapName, NODE_ID } from "../../chart/objects";
-import { valueIn, VALUES } from "../../chart/values";
+import { at, listAt, nameOf, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import type { MigrationMethod } from "../../config/migrationMethod.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import type { Obstacle } from "../../run/step.ts";
+import { amount } from "../../text/text.ts";
+import { deliveryOf } from "../deliveryOf.ts";
+import { storageTypeIn } from "../liveRelease.ts";
+import { appliedByHelm } from "../record/appliedByHelm.ts";
+import type { HelmRecord } from "../record/helmRecord.ts";
+import { objectsOf } from "../record/manifestObjects.ts";
+import { dependencyWith } from "../record/manifestParts.ts";
+import { effectiveValues, wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release.ts";
+import { CONFIG_KEY, configMapName, NODE_ID } from "../../chart/objects.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
 
 /** A field that the migration's values change. */
 interface NeededField {

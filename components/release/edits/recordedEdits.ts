@@ -1,24 +1,24 @@
 // Compares the live objects with the manifest in Helm's record. The next upgrade applies that manifest again, apart from
 // the migration's own changes.
-import { at } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { recordedRelease } from "../record/helmName";
+import { at } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { recordedRelease } from "../record/helmName.ts";
 import {
   deployedOf,
   helmRecord,
   helmRevisions,
   type HelmRecord,
   type HelmRevision,
-} from "../record/helmRecord";
-import { objectsOf } from "../record/manifestObjects";
-import { chartValues, effectiveValues, type Release, type ReleaseName } from "../release";
-import type { ApplyMethod } from "./afterApply";
-import { notCompared, placeOf, titleOf, wholeObject, type Comparison, type Edit } from "./edit";
-import { hasValues, keepingValues } from "./keepingValues";
-import { liveObject } from "./liveObject";
-import { objectEdits } from "./objectEdits";
-import { valueIn, VALUES } from "../../chart/values";
+} from "../record/helmRecord.ts";
+import { objectsOf } from "../record/manifestObjects.ts";
+import { chartValues, effectiveValues, type Release, type ReleaseName } from "../release.ts";
+import type { ApplyMethod } from "./afterApply.ts";
+import { notCompared, placeOf, titleOf, wholeObject, type Comparison, type Edit } from "./edit.ts";
+import { hasValues, keepingValues } from "./keepingValues.ts";
+import { liveObject } from "./liveObject.ts";
+import { objectEdits } from "./objectEdits.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
 
 interface UpgradeOptions {
   /**

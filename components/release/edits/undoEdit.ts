@@ -1,11 +1,11 @@
 // Tells the user how to undo an edit by hand, because the API server would reject an apply of the chart on top of it.
-import { at, isMap, nameOf } from "../../cluster/fields";
-import { kubectl } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { clean } from "../../text/text";
-import { hiddenTexts } from "./describeEdit";
-import { placeOf, type Edit } from "./edit";
-import { mayReplacePods } from "../../cluster/updateStrategy";
+import { at, isMap, nameOf } from "../../cluster/fields.ts";
+import { kubectl } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { clean } from "../../text/text.ts";
+import { hiddenTexts } from "./describeEdit.ts";
+import { placeOf, type Edit } from "./edit.ts";
+import { mayReplacePods } from "../../cluster/updateStrategy.ts";
 
 const MAX_PATCH_LENGTH = 600;
 

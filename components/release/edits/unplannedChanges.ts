@@ -1,15 +1,15 @@
 // Compares the server's objects before and after an apply whose manifest this program cannot see.
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { contentOf } from "../record/manifestObjects";
-import type { ReleaseName } from "../release";
-import { raftForm } from "../values/raftObjects";
-import { CONFIG_FIELD, editsBetween, isSetByHand, overlaps, wholeObject, type Edit } from "./edit";
-import { liveObject } from "./liveObject";
-import { record } from "../../openbao/openBaoStatus";
-import { merged } from "../values/mergeValues";
-import { nameOf } from "../../cluster/fields";
-import { nodeIdPatch } from "../../chart/raftRendering";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { contentOf } from "../record/manifestObjects.ts";
+import type { ReleaseName } from "../release.ts";
+import { raftForm } from "../values/raftObjects.ts";
+import { CONFIG_FIELD, editsBetween, isSetByHand, overlaps, wholeObject, type Edit } from "./edit.ts";
+import { liveObject } from "./liveObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { merged } from "../values/mergeValues.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import { nodeIdPatch } from "../../chart/raftRendering.ts";
 
 /** Returns how the objects have changed since `before`, apart from what the migration's Helm values change. */
 export async function unplannedChanges(

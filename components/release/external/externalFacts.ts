@@ -1,10 +1,10 @@
-import { kubePermissions } from "../../cluster/permission";
-import { appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
-import { TOOL_READS } from "../helm/helmPermissions";
-import { liveRelease, noServer } from "../liveRelease";
-import { pauseSecretPath } from "../pause/pauseSecret";
-import { GENERAL_ADVICE } from "../deliveryAdvice";
-import { argoPermissions } from "../argocd/argoPermissions";
+import { kubePermissions } from "../../cluster/permission.ts";
+import { appliedByFlux, type DeliveryFacts } from "../deliveryFacts.ts";
+import { TOOL_READS } from "../helm/helmPermissions.ts";
+import { liveRelease, noServer } from "../liveRelease.ts";
+import { pauseSecretPath } from "../pause/pauseSecret.ts";
+import { GENERAL_ADVICE } from "../deliveryAdvice.ts";
+import { argoPermissions } from "../argocd/argoPermissions.ts";
 
 /**
  * The properties of delivery external, for a chart that is deployed by a k3s HelmChart, Terraform, the user's

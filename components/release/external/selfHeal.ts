@@ -1,17 +1,17 @@
 // Switches Argo CD's self-heal off while this program changes the server's Service. With server-side apply,
 // self-heal would restore the Service's selector within seconds. Automatic sync itself stays on, unless a parent
 // Application would switch self-heal on again.
-import { booleanAt, labelsAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { StepContext } from "../../run/step";
+import { booleanAt, labelsAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { StepContext } from "../../run/step.ts";
 import {
   applicationPath,
   applicationsOf,
   describeApplication,
   hasAutoSync,
   syncOwner,
-} from "../argocd/argoApplications";
-import { ifForbidden } from "../ifForbidden";
+} from "../argocd/argoApplications.ts";
+import { ifForbidden } from "../ifForbidden.ts";
 
 /**
  * An annotation on the Service, with the API paths of the Applications whose self-heal this program has

@@ -1,8 +1,8 @@
-import type { RemedyPart } from "../../config/remedy";
-import type { StepContext } from "../../run/step";
-import { readRelease } from "../releaseReader";
-import { planFileStorage } from "./fileStoragePlan";
-import { hasPins, pinsOf, showPins } from "./pins";
+import type { RemedyPart } from "../../config/remedy.ts";
+import type { StepContext } from "../../run/step.ts";
+import { readRelease } from "../releaseReader.ts";
+import { planFileStorage } from "./fileStoragePlan.ts";
+import { hasPins, pinsOf, showPins } from "./pins.ts";
 
 /**
  * Tells a user whose Helm values cannot be read what those need for file storage. Returns nothing if the chart's defaults

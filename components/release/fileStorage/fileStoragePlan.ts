@@ -1,21 +1,21 @@
 // The Helm values from before the migration may leave the server's config and image to the chart. A newer chart then
 // brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
 // which of the two have to be set explicitly so that the release starts the server on its file storage.
-import { defaultsToFileStorage, type ChartId } from "../../chart/defaults";
-import { VALUES } from "../../chart/values";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
-import { standaloneConfig } from "../../openbao/config/targetValues";
-import { clean } from "../../text/text";
-import { isSameBuild } from "../../text/version";
-import { deliveryInfo } from "../deliveryInfo";
-import { storageTypeIn } from "../liveRelease";
-import { effectiveValues, type Release, type ReleaseName } from "../release";
-import { formerServers, type FormerServer } from "./formerServers";
-import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags";
-import { readLiveServer } from "./liveServer";
-import { pinsOf, type Pins } from "./pins";
+import { defaultsToFileStorage, type ChartId } from "../../chart/defaults.ts";
+import { VALUES } from "../../chart/values.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { standaloneConfig } from "../../openbao/config/targetValues.ts";
+import { clean } from "../../text/text.ts";
+import { isSameBuild } from "../../text/version.ts";
+import { deliveryInfo } from "../deliveryInfo.ts";
+import { storageTypeIn } from "../liveRelease.ts";
+import { effectiveValues, type Release, type ReleaseName } from "../release.ts";
+import { formerServers, type FormerServer } from "./formerServers.ts";
+import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags.ts";
+import { readLiveServer } from "./liveServer.ts";
+import { pinsOf, type Pins } from "./pins.ts";
 
 export interface FileStoragePlan {
   /** Names the chart that the next apply uses, for a message. */

@@ -1,24 +1,24 @@
 // Finds out how the server was set up while it ran on file storage. If the release's values can be read, Helm's history
 // and the record of the pause show that. Otherwise step stop has kept a copy of the server's config, or the user supplies it.
-import type { ChartId } from "../../chart/defaults";
-import { configMapName } from "../../chart/objects";
-import { nameOf, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
-import { configValue } from "../../openbao/config/configValue";
-import { standaloneConfig } from "../../openbao/config/targetValues";
-import { deliveryInfo } from "../deliveryInfo";
-import { ifForbidden } from "../ifForbidden";
-import { renderedConfig, renderedStorage } from "../liveRelease";
-import { keptFileConfig } from "../pause/fileConfig";
-import { recordedRelease } from "../record/helmName";
-import { helmRecord, helmRevisions, type HelmRecord } from "../record/helmRecord";
-import { objectsOf } from "../record/manifestObjects";
-import { chartValues, wantsRaft, type Release, type ReleaseName } from "../release";
-import { serverAtPause } from "./fileServerRecord";
-import { isAfterFileStorage, serverTag } from "./imageTags";
-import { leftToChart } from "./pins";
-import { suppliedServer } from "./suppliedServer";
+import type { ChartId } from "../../chart/defaults.ts";
+import { configMapName } from "../../chart/objects.ts";
+import { nameOf, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { configValue } from "../../openbao/config/configValue.ts";
+import { standaloneConfig } from "../../openbao/config/targetValues.ts";
+import { deliveryInfo } from "../deliveryInfo.ts";
+import { ifForbidden } from "../ifForbidden.ts";
+import { renderedConfig, renderedStorage } from "../liveRelease.ts";
+import { keptFileConfig } from "../pause/fileConfig.ts";
+import { recordedRelease } from "../record/helmName.ts";
+import { helmRecord, helmRevisions, type HelmRecord } from "../record/helmRecord.ts";
+import { objectsOf } from "../record/manifestObjects.ts";
+import { chartValues, wantsRaft, type Release, type ReleaseName } from "../release.ts";
+import { serverAtPause } from "./fileServerRecord.ts";
+import { isAfterFileStorage, serverTag } from "./imageTags.ts";
+import { leftToChart } from "./pins.ts";
+import { suppliedServer } from "./suppliedServer.ts";
 
 export interface FormerServer {
   /** The Helm value from which the chart renders the server's config. */

@@ -1,8 +1,8 @@
-import { valueIn, VALUES } from "../../chart/values";
-import { at, listAt, textAt } from "../../cluster/fields";
-import { serverContainer } from "../../cluster/serverContainer";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
-import { versionNumbers } from "../../text/version";
+import { valueIn, VALUES } from "../../chart/values.ts";
+import { at, listAt, textAt } from "../../cluster/fields.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { versionNumbers } from "../../text/version.ts";
 
 /** Returns the tag of the server's image in a pod or a StatefulSet, as the Helm value has it: with any digest. */
 export function serverTag(object: unknown): string | undefined {

@@ -1,12 +1,12 @@
-import { configMapName } from "../../chart/objects";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { configMapsPath, statefulSetsPath } from "../../cluster/paths";
-import { configValue } from "../../openbao/config/configValue";
-import { clean } from "../../text/text";
-import { renderedConfig, renderedStorage } from "../liveRelease";
-import type { ReleaseName } from "../release";
-import { isAfterFileStorage, serverTag } from "./imageTags";
+import { configMapName } from "../../chart/objects.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { configMapsPath, statefulSetsPath } from "../../cluster/paths.ts";
+import { configValue } from "../../openbao/config/configValue.ts";
+import { clean } from "../../text/text.ts";
+import { renderedConfig, renderedStorage } from "../liveRelease.ts";
+import type { ReleaseName } from "../release.ts";
+import { isAfterFileStorage, serverTag } from "./imageTags.ts";
 
 /** What the live ConfigMap and StatefulSet give to the server's next pod. */
 export interface LiveServer {

@@ -1,12 +1,12 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { statefulSetsPath } from "../../cluster/paths";
-import { serverContainer } from "../../cluster/serverContainer";
-import { helmValues } from "../../chart/values";
-import type { StepContext } from "../../run/step";
-import { deliveryOf } from "../deliveryOf";
-import type { Release } from "../release";
-import { releasePath } from "../releaseReader";
-import { pinsRecord, type Pins } from "./pins";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { helmValues } from "../../chart/values.ts";
+import type { StepContext } from "../../run/step.ts";
+import { deliveryOf } from "../deliveryOf.ts";
+import type { Release } from "../release.ts";
+import { releasePath } from "../releaseReader.ts";
+import { pinsRecord, type Pins } from "./pins.ts";
 
 /** Adds the values to the desired ones, without applying them. They are recorded first, so that none goes unnoticed. */
 export async function pinValues(ctx: StepContext, release: Release, pins: Pins): Promise<void> {

@@ -1,13 +1,13 @@
 // The Helm values that this program sets during the pause in place of the chart's defaults: the server's config for file
 // storage, and its image tag. An annotation beside those of the pause names them, because the user's values lack them.
-import { helmValues, valueIn, VALUES, type HelmValues } from "../../chart/values";
-import { snippetOf, type RemedyPart } from "../../config/remedy";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
-import { isSameConfig } from "../../openbao/config/sameConfig";
-import { containsCredential } from "../../openbao/config/targetValues";
-import { ownValues, type Release, type ReleaseName } from "../release";
-import { Refused, type StepContext } from "../../run/step";
-import { toYaml } from "../../text/toYaml";
+import { helmValues, valueIn, VALUES, type HelmValues } from "../../chart/values.ts";
+import { snippetOf, type RemedyPart } from "../../config/remedy.ts";
+import type { ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { isSameConfig } from "../../openbao/config/sameConfig.ts";
+import { containsCredential } from "../../openbao/config/targetValues.ts";
+import { ownValues, type Release, type ReleaseName } from "../release.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 export const PINS_ANNOTATION = "openbao-raft-migration/pinned-values";
 

@@ -1,15 +1,15 @@
 // During a pause, Argo CD applies no new commit. If this program has no record of the server on file storage, the user
 // therefore gives it the missing values through the pause Secret.
-import { VALUES } from "../../chart/values";
-import { textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { kubectl } from "../../config/commands";
-import { snippetOf, type RemedyPart } from "../../config/remedy";
-import { versionNumbers } from "../../text/version";
-import { storageTypeIn } from "../liveRelease";
-import { PAUSE_SECRET, pauseSecretPath } from "../pause/pauseSecret";
-import type { ReleaseName } from "../release";
-import type { Pins } from "./pins";
+import { VALUES } from "../../chart/values.ts";
+import { textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { kubectl } from "../../config/commands.ts";
+import { snippetOf, type RemedyPart } from "../../config/remedy.ts";
+import { versionNumbers } from "../../text/version.ts";
+import { storageTypeIn } from "../liveRelease.ts";
+import { PAUSE_SECRET, pauseSecretPath } from "../pause/pauseSecret.ts";
+import type { ReleaseName } from "../release.ts";
+import type { Pins } from "./pins.ts";
 
 /** The keys of the pause Secret. Their number is the version of the format. */
 const [CONFIG_KEY, TAG_KEY] = ["former-config-1", "former-tag-1"];

@@ -7,15 +7,15 @@ import {
   describeOwner,
   type FieldOwner,
   type FieldPath,
-} from "../../cluster/fieldOwners";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
-import { isPauseActive, originalValues } from "../values/originalValues";
-import { wantsRaft, PAUSED_ANNOTATION } from "../release";
-import { type HelmRelease, fluxRelease } from "./helmRelease";
-import { OPERATOR_MANAGER } from "./resourceSet";
-import { applierOf, type Applier } from "./fluxOwner";
-import { OWNED_VALUES } from "../../chart/modes";
+} from "../../cluster/fieldOwners.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { isPauseActive, originalValues } from "../values/originalValues.ts";
+import { wantsRaft, PAUSED_ANNOTATION } from "../release.ts";
+import { type HelmRelease, fluxRelease } from "./helmRelease.ts";
+import { OPERATOR_MANAGER } from "./resourceSet.ts";
+import { applierOf, type Applier } from "./fluxOwner.ts";
+import { OWNED_VALUES } from "../../chart/modes.ts";
 
 /**
  * An annotation that records, for each field that this program writes, its field managers at the start of the

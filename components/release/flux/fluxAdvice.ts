@@ -1,12 +1,12 @@
-import { docsPath, kubectl } from "../../config/commands";
-import { askToSet, type RemedyPart } from "../../config/remedy";
-import type { DeliveryAdvice } from "../deliveryAdvice";
-import { helmReleaseOf, type ReleaseName } from "../release";
-import { upgradeWithFlux } from "../upgradeAdvice";
-import { describeRelease } from "./fluxCommands";
-import { VALUES } from "../../chart/values";
-import { RECONCILE } from "./fluxOwner";
-import { OPERATOR_RECONCILE } from "./resourceSet";
+import { docsPath, kubectl } from "../../config/commands.ts";
+import { askToSet, type RemedyPart } from "../../config/remedy.ts";
+import type { DeliveryAdvice } from "../deliveryAdvice.ts";
+import { helmReleaseOf, type ReleaseName } from "../release.ts";
+import { upgradeWithFlux } from "../upgradeAdvice.ts";
+import { describeRelease } from "./fluxCommands.ts";
+import { VALUES } from "../../chart/values.ts";
+import { RECONCILE } from "./fluxOwner.ts";
+import { OPERATOR_RECONCILE } from "./resourceSet.ts";
 
 const PATCH_FILE = "file-storage.yaml";
 

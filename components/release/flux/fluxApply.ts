@@ -1,17 +1,17 @@
-import { retryTransient } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { logProgress, Refused, type StepContext } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
-import { requestNow } from "./fluxPause";
-import { APPLYING_ANNOTATION } from "../release";
-import { releasePlace } from "./fluxFacts";
-import { releasePath } from "../releaseReader";
-import { whatFluxWaitsFor, describeRelease } from "./fluxCommands";
-import { rollback } from "../../config/commands";
-import { condition, type HelmRelease } from "./helmRelease";
-import { withoutLeaseCheck } from "../../access/uncheckedWriter";
-import { isRollbackStep } from "../../cluster/stepIds";
-import { keepImageTag } from "./fluxPins";
+import { retryTransient } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { logProgress, Refused, type StepContext } from "../../run/step.ts";
+import { until, adviseOnTimeout } from "../../run/until.ts";
+import { requestNow } from "./fluxPause.ts";
+import { APPLYING_ANNOTATION } from "../release.ts";
+import { releasePlace } from "./fluxFacts.ts";
+import { releasePath } from "../releaseReader.ts";
+import { whatFluxWaitsFor, describeRelease } from "./fluxCommands.ts";
+import { rollback } from "../../config/commands.ts";
+import { condition, type HelmRelease } from "./helmRelease.ts";
+import { withoutLeaseCheck } from "../../access/uncheckedWriter.ts";
+import { isRollbackStep } from "../../cluster/stepIds.ts";
+import { keepImageTag } from "./fluxPins.ts";
 
 /**
  * How long Flux may retry an upgrade that failed before Helm stored a revision, for example because the

@@ -1,9 +1,9 @@
 // A HelmRelease selects its chart with `spec.chartRef`, which names a source object, or with `spec.chart`, from which
 // Flux creates one. That object is a HelmChart, or since helm-controller 1.7 an OCIRepository if `spec.chart.kind` says so.
-import { at, listAt, textAt } from "../../cluster/fields";
-import { plainVersion } from "../../text/version";
-import type { Release } from "../release";
-import type { SourceRef } from "./fluxSources";
+import { at, listAt, textAt } from "../../cluster/fields.ts";
+import { plainVersion } from "../../text/version.ts";
+import type { Release } from "../release.ts";
+import type { SourceRef } from "./fluxSources.ts";
 
 /** Returns the chart that the HelmRelease asks for. The version is empty if the HelmRelease does not show it. */
 export function requestedChart(helmRelease: unknown): Release["chart"] {

@@ -1,9 +1,9 @@
 // Builds the commands that messages suggest for inspecting a Flux release. They use kubectl, because the flux
 // CLI may not be installed.
-import { kubectl, type Command } from "../../config/commands";
-import type { Remedy } from "../../config/remedy";
-import { helmReleaseOf, type ReleaseName } from "../release";
-import { namespaceOf } from "./fluxOwner";
+import { kubectl, type Command } from "../../config/commands.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import { helmReleaseOf, type ReleaseName } from "../release.ts";
+import { namespaceOf } from "./fluxOwner.ts";
 
 export function describeRelease(of: ReleaseName): Command {
   const { namespace, name } = helmReleaseOf(of);

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { ownersRecord } from "./fieldConflicts";
-import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
-import { isPaused } from "../pause/pauseRecord";
-import { Refused, type StepContext } from "../../run/step";
-import { helmReleaseOf, ownValues, APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release";
-import type { Delivery } from "../delivery";
-import { fluxObstacle, reconcileOnce } from "./fluxProof";
-import { applyOnce } from "./fluxApply";
+import { ownersRecord } from "./fieldConflicts.ts";
+import { originalValues, restorePatch, valuesRecord } from "../values/originalValues.ts";
+import { isPaused } from "../pause/pauseRecord.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { helmReleaseOf, ownValues, APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release.ts";
+import type { Delivery } from "../delivery.ts";
+import { fluxObstacle, reconcileOnce } from "./fluxProof.ts";
+import { applyOnce } from "./fluxApply.ts";
 import {
   EXEMPT_RELEASE,
   forceNow,
@@ -14,31 +14,31 @@ import {
   upgradeWithoutPause,
   PAUSED_SPEC,
   remediationLeftOn,
-} from "./fluxPause";
-import { repairValues } from "./fluxRepair";
-import { resumeFromGit } from "./fluxResume";
-import { fluxFacts, releasePlace } from "./fluxFacts";
-import { releasePath } from "../releaseReader";
-import { adviseOnTimeout } from "../../run/until";
-import { describeRelease } from "./fluxCommands";
+} from "./fluxPause.ts";
+import { repairValues } from "./fluxRepair.ts";
+import { resumeFromGit } from "./fluxResume.ts";
+import { fluxFacts, releasePlace } from "./fluxFacts.ts";
+import { releasePath } from "../releaseReader.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { describeRelease } from "./fluxCommands.ts";
 import {
   condition,
   UPGRADE_ANNOTATION,
   type HelmRelease,
   fluxRelease,
   requireHelmRelease,
-} from "./helmRelease";
-import { RECONCILE, applierOf } from "./fluxOwner";
-import { fluxLanding } from "./fluxLanding";
-import { ownedValues } from "../values/serviceValues";
-import { adoptFromGit, helmReleasePatch, reconciledObjects } from "./fluxHandBack";
-import { removeStrayObjects } from "../record/strayObjects";
-import { recordedEdits } from "../edits/recordedEdits";
-import type { ApplyMethod } from "../edits/afterApply";
-import { fixedByPostRenderer } from "./postRenderers";
-import { fileServerRecord } from "../fileStorage/fileServerRecord";
-import { installedChart } from "./fluxChart";
-import { kubectl } from "../../config/commands";
+} from "./helmRelease.ts";
+import { RECONCILE, applierOf } from "./fluxOwner.ts";
+import { fluxLanding } from "./fluxLanding.ts";
+import { ownedValues } from "../values/serviceValues.ts";
+import { adoptFromGit, helmReleasePatch, reconciledObjects } from "./fluxHandBack.ts";
+import { removeStrayObjects } from "../record/strayObjects.ts";
+import { recordedEdits } from "../edits/recordedEdits.ts";
+import type { ApplyMethod } from "../edits/afterApply.ts";
+import { fixedByPostRenderer } from "./postRenderers.ts";
+import { fileServerRecord } from "../fileStorage/fileServerRecord.ts";
+import { installedChart } from "./fluxChart.ts";
+import { kubectl } from "../../config/commands.ts";
 
 /**
  * The delivery for a chart that Flux's helm-controller deploys from a HelmRelease. The HelmRelease is

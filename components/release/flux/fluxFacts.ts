@@ -1,16 +1,16 @@
-import { kubePermissions } from "../../cluster/permission";
-import { removeConfig, setConfig, kubectl } from "../../config/commands";
-import { appliedBy, type DeliveryFacts, blockedBySubcharts } from "../deliveryFacts";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { ownValues, helmReleaseOf, type ReleaseName, APPLYING_ANNOTATION } from "../release";
-import { ownChart } from "./ownChart";
-import { withValuesFrom } from "./valuesFrom";
-import { type HelmRelease, fluxRelease, type FluxRelease, requireHelmRelease } from "./helmRelease";
-import { fluxAdvice } from "./fluxAdvice";
-import { forceNow, PAUSED_SPEC, remediationLeftOn } from "./fluxPause";
-import { describeConflict, fieldConflicts, OWNERS_ANNOTATION } from "./fieldConflicts";
-import type { Obstacle } from "../../run/step";
-import { nextFluxChart } from "./nextChart";
+import { kubePermissions } from "../../cluster/permission.ts";
+import { removeConfig, setConfig, kubectl } from "../../config/commands.ts";
+import { appliedBy, type DeliveryFacts, blockedBySubcharts } from "../deliveryFacts.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { ownValues, helmReleaseOf, type ReleaseName, APPLYING_ANNOTATION } from "../release.ts";
+import { ownChart } from "./ownChart.ts";
+import { withValuesFrom } from "./valuesFrom.ts";
+import { type HelmRelease, fluxRelease, type FluxRelease, requireHelmRelease } from "./helmRelease.ts";
+import { fluxAdvice } from "./fluxAdvice.ts";
+import { forceNow, PAUSED_SPEC, remediationLeftOn } from "./fluxPause.ts";
+import { describeConflict, fieldConflicts, OWNERS_ANNOTATION } from "./fieldConflicts.ts";
+import type { Obstacle } from "../../run/step.ts";
+import { nextFluxChart } from "./nextChart.ts";
 
 const GROUP = "helm.toolkit.fluxcd.io";
 

@@ -1,18 +1,18 @@
 // Makes Flux or the user's tool the field manager of the HelmRelease's fields that this program has written.
 // Server-side apply removes a field that has left the manifest only if the applying manager owns it.
-import { isOurs, ownersOf, toFieldOwner, withField, type FieldPath } from "../../cluster/fieldOwners";
-import { at, textAt } from "../../cluster/fields";
-import type { StepContext } from "../../run/step";
-import { helmReleaseOf, type Release, type ReleaseName } from "../release";
-import { readRelease, releasePath } from "../releaseReader";
-import { ownedValues } from "../values/serviceValues";
-import { isFromGit, OWNERS_ANNOTATION, wasOwner, WRITTEN_FIELDS } from "./fieldConflicts";
-import { fluxLanding } from "./fluxLanding";
-import type { Kustomization } from "./fluxObjects";
-import { namespaceOf, ownerPath, pausedOwners, RECONCILE } from "./fluxOwner";
-import { findSource, sourceOf } from "./fluxSources";
-import { requireHelmRelease, type HelmRelease, condition } from "./helmRelease";
-import { KubeError } from "../../cluster/kubeClient";
+import { isOurs, ownersOf, toFieldOwner, withField, type FieldPath } from "../../cluster/fieldOwners.ts";
+import { at, textAt } from "../../cluster/fields.ts";
+import type { StepContext } from "../../run/step.ts";
+import { helmReleaseOf, type Release, type ReleaseName } from "../release.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { ownedValues } from "../values/serviceValues.ts";
+import { isFromGit, OWNERS_ANNOTATION, wasOwner, WRITTEN_FIELDS } from "./fieldConflicts.ts";
+import { fluxLanding } from "./fluxLanding.ts";
+import type { Kustomization } from "./fluxObjects.ts";
+import { namespaceOf, ownerPath, pausedOwners, RECONCILE } from "./fluxOwner.ts";
+import { findSource, sourceOf } from "./fluxSources.ts";
+import { requireHelmRelease, type HelmRelease, condition } from "./helmRelease.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
 
 /** A HelmRelease that stays suspended was suspended by hand, so its manifest must not get `spec.suspend`. */
 const RETURNED_FIELDS = WRITTEN_FIELDS.filter(([, key]) => key !== "suspend");

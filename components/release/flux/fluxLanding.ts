@@ -1,19 +1,19 @@
-import { describeOwner, ownersOf } from "../../cluster/fieldOwners";
-import type { StepContext } from "../../run/step";
-import { followedCommit, readFluxVariables, readsSecrets, whySourceIsOutdated } from "./followedSource";
-import { reconcileKustomization, waitForIdleOwner, type RunningOwner } from "./gitRun";
-import { checkGitWithoutCheckout } from "./gitWithoutCheckout";
-import type { AppliedRelease, Comparison, Drift, Landing } from "../landing";
-import type { Release } from "../release";
-import { readRelease } from "../releaseReader";
-import { valueDifferences } from "../values/valueDifferences";
-import { appliedRevision, substitutes, type Kustomization } from "./fluxObjects";
-import { namespaceOf, ownerPath, APPLIER_LABELS, applierOf, isAppliedByResourceSet } from "./fluxOwner";
-import { commitOf, findSource, sourceOf } from "./fluxSources";
-import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
-import { reconcileResourceSet } from "./resourceSetResume";
-import { isDisabled, type ResourceSet } from "./resourceSet";
-import { GIT_MANAGERS, wasFromGit } from "./fieldConflicts";
+import { describeOwner, ownersOf } from "../../cluster/fieldOwners.ts";
+import type { StepContext } from "../../run/step.ts";
+import { followedCommit, readFluxVariables, readsSecrets, whySourceIsOutdated } from "./followedSource.ts";
+import { reconcileKustomization, waitForIdleOwner, type RunningOwner } from "./gitRun.ts";
+import { checkGitWithoutCheckout } from "./gitWithoutCheckout.ts";
+import type { AppliedRelease, Comparison, Drift, Landing } from "../landing.ts";
+import type { Release } from "../release.ts";
+import { readRelease } from "../releaseReader.ts";
+import { valueDifferences } from "../values/valueDifferences.ts";
+import { appliedRevision, substitutes, type Kustomization } from "./fluxObjects.ts";
+import { namespaceOf, ownerPath, APPLIER_LABELS, applierOf, isAppliedByResourceSet } from "./fluxOwner.ts";
+import { commitOf, findSource, sourceOf } from "./fluxSources.ts";
+import { helmReleaseIn, requireHelmRelease } from "./helmRelease.ts";
+import { reconcileResourceSet } from "./resourceSetResume.ts";
+import { isDisabled, type ResourceSet } from "./resourceSet.ts";
+import { GIT_MANAGERS, wasFromGit } from "./fieldConflicts.ts";
 
 /** An entry of the HelmRelease's `status.history`, which lists the newest entry first. */
 interface HistoryEntry {

@@ -1,11 +1,11 @@
-import { at, listAt, numberAt, textAt } from "../../cluster/fields";
-import { KubeError, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import { chartSource } from "./fluxChart";
-import { findSource, type SourceRef } from "./fluxSources";
-import { releasesPath } from "./fluxFacts";
-import type { HelmRelease } from "./helmRelease";
+import { at, listAt, numberAt, textAt } from "../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import { chartSource } from "./fluxChart.ts";
+import { findSource, type SourceRef } from "./fluxSources.ts";
+import { releasesPath } from "./fluxFacts.ts";
+import type { HelmRelease } from "./helmRelease.ts";
 
 /**
  * An object that must be ready before Flux runs a Helm upgrade: a HelmRelease in `spec.dependsOn`, or the

@@ -1,4 +1,4 @@
-import type { KubeObject } from "../../cluster/kubeObject";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
 
 /** The fields of a Flux Kustomization that this program reads. */
 export interface Kustomization extends KubeObject {

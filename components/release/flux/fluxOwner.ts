@@ -1,6 +1,6 @@
-import type { KubeObject } from "../../cluster/kubeObject";
-import { OPERATOR_GROUP } from "./resourceSet";
-import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { OPERATOR_GROUP } from "./resourceSet.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
 
 /** Tells kustomize-controller to leave this one object alone, even when a parent runs again. */
 export const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";

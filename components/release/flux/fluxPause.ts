@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { record } from "../../openbao/openBaoStatus";
-import { UPGRADE_ANNOTATION, type HelmRelease } from "./helmRelease";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { UPGRADE_ANNOTATION, type HelmRelease } from "./helmRelease.ts";
 
 /**
  * The `spec.upgrade` settings during the pause. Flux must not wait for pods, roll back or uninstall while the

@@ -1,17 +1,17 @@
 // Adds and removes the HelmRelease's values that stand in for the defaults of a chart that has changed during the pause.
-import { helmValues, pathOf, VALUES } from "../../chart/values";
-import type { StepContext } from "../../run/step";
-import { isSameBuild } from "../../text/version";
-import { readLiveServer } from "../fileStorage/liveServer";
-import { tagInValues } from "../fileStorage/imageTags";
-import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../fileStorage/pins";
-import { effectiveValues, ownValues, wantsRaft, type Release } from "../release";
-import { readRelease, releasePath } from "../releaseReader";
-import { restorePatch } from "../values/originalValues";
-import { installedChart } from "./fluxChart";
-import { fluxRelease, requireHelmRelease, type HelmRelease } from "./helmRelease";
-import { nextFluxChart } from "./nextChart";
-import { ownChart } from "./ownChart";
+import { helmValues, pathOf, VALUES } from "../../chart/values.ts";
+import type { StepContext } from "../../run/step.ts";
+import { isSameBuild } from "../../text/version.ts";
+import { readLiveServer } from "../fileStorage/liveServer.ts";
+import { tagInValues } from "../fileStorage/imageTags.ts";
+import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../fileStorage/pins.ts";
+import { effectiveValues, ownValues, wantsRaft, type Release } from "../release.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { restorePatch } from "../values/originalValues.ts";
+import { installedChart } from "./fluxChart.ts";
+import { fluxRelease, requireHelmRelease, type HelmRelease } from "./helmRelease.ts";
+import { nextFluxChart } from "./nextChart.ts";
+import { ownChart } from "./ownChart.ts";
 
 /**
  * Pins the image tag if an upgrade with the values for Raft may bring another chart. That chart's OpenBao would upgrade

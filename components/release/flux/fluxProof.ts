@@ -1,12 +1,12 @@
-import { KubeError } from "../../cluster/kubeClient";
-import { logProgress, Refused, type StepContext, type Obstacle } from "../../run/step";
-import { fluxNeeds, missingNeeds, unknownNeed } from "./fluxNeeds";
-import { requestNow } from "./fluxPause";
-import { helmReleaseOf } from "../release";
-import { releasePlace } from "./fluxFacts";
-import { releasePath } from "../releaseReader";
-import { whatFluxWaitsFor } from "./fluxCommands";
-import { condition, type HelmRelease } from "./helmRelease";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { logProgress, Refused, type StepContext, type Obstacle } from "../../run/step.ts";
+import { fluxNeeds, missingNeeds, unknownNeed } from "./fluxNeeds.ts";
+import { requestNow } from "./fluxPause.ts";
+import { helmReleaseOf } from "../release.ts";
+import { releasePlace } from "./fluxFacts.ts";
+import { releasePath } from "../releaseReader.ts";
+import { whatFluxWaitsFor } from "./fluxCommands.ts";
+import { condition, type HelmRelease } from "./helmRelease.ts";
 
 /**
  * Matches the condition reasons which show that Flux got as far as running Helm. Helm's own failures are

@@ -1,24 +1,24 @@
 // Gives the paused HelmRelease the values of the migration again, after somebody has replaced them.
 import { isDeepStrictEqual } from "node:util";
-import { at } from "../../cluster/fields";
-import { joinedNodes } from "../../run/joinedNodes";
-import { Refused, type StepContext } from "../../run/step";
-import { recordedRelease } from "../record/helmName";
-import { helmRecord, helmRevisions } from "../record/helmRecord";
-import { ownValues, helmReleaseOf, wantsRaft, type Release } from "../release";
-import { readRelease, releasePath } from "../releaseReader";
-import { mergedChanges } from "../values/mergeValues";
-import { raftLayer, readSetNodeId } from "../values/raftLayer";
-import { addedServiceValues, replicasLayer } from "../values/serviceValues";
-import { ownersSoFar } from "./fieldConflicts";
-import type { HelmRelease } from "./helmRelease";
-import { ownChart } from "./ownChart";
-import type { JournalEntry } from "../../cluster/journal";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
-import { haRaftConfig } from "../../openbao/config/targetValues";
-import { derivesValues } from "../../run/raftSource";
-import { originalValues } from "../values/originalValues";
-import { valueIn, VALUES, type HelmValues } from "../../chart/values";
+import { at } from "../../cluster/fields.ts";
+import { joinedNodes } from "../../run/joinedNodes.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { recordedRelease } from "../record/helmName.ts";
+import { helmRecord, helmRevisions } from "../record/helmRecord.ts";
+import { ownValues, helmReleaseOf, wantsRaft, type Release } from "../release.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { mergedChanges } from "../values/mergeValues.ts";
+import { raftLayer, readSetNodeId } from "../values/raftLayer.ts";
+import { addedServiceValues, replicasLayer } from "../values/serviceValues.ts";
+import { ownersSoFar } from "./fieldConflicts.ts";
+import type { HelmRelease } from "./helmRelease.ts";
+import { ownChart } from "./ownChart.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import type { ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { haRaftConfig } from "../../openbao/config/targetValues.ts";
+import { derivesValues } from "../../run/raftSource.ts";
+import { originalValues } from "../values/originalValues.ts";
+import { valueIn, VALUES, type HelmValues } from "../../chart/values.ts";
 
 export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<boolean> {
   if (!hasOtherValues) return false;

@@ -1,9 +1,9 @@
-import type { EveryStep } from "../../cluster/stepFacts";
-import { differenceLine, valueDifferences, type ValueDifference } from "../values/valueDifferences";
-import { ownedValues } from "../values/serviceValues";
-import { ownersNow } from "./fieldConflicts";
-import { appliedSince, describeReadyCondition, runSeconds, type Kustomization } from "./fluxObjects";
-import { restorePatch, VALUES_ANNOTATION, valuesAsRecord } from "../values/originalValues";
+import type { EveryStep } from "../../cluster/stepFacts.ts";
+import { differenceLine, valueDifferences, type ValueDifference } from "../values/valueDifferences.ts";
+import { ownedValues } from "../values/serviceValues.ts";
+import { ownersNow } from "./fieldConflicts.ts";
+import { appliedSince, describeReadyCondition, runSeconds, type Kustomization } from "./fluxObjects.ts";
+import { restorePatch, VALUES_ANNOTATION, valuesAsRecord } from "../values/originalValues.ts";
 import {
   isMarked,
   ownerPause,
@@ -11,34 +11,34 @@ import {
   type BeforePause,
   type PauseRecord,
   pauseStateOf,
-} from "../pause/pauseRecord";
-import { Refused, type StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { ownValues, APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release";
-import { isChartInFolder } from "./nextChart";
-import { ownChart } from "./ownChart";
-import { isAsPaused, upgradeWithoutPause, PAUSED_SPEC, requestNow, restoreUpgradePatch } from "./fluxPause";
-import { readRelease, releasePath } from "../releaseReader";
-import { kubectl } from "../../config/commands";
-import { UPGRADE_ANNOTATION, type HelmRelease, requireHelmRelease, fluxRelease } from "./helmRelease";
-import { ownerPath, RECONCILE, isAppliedByResourceSet, pausedOwners, namespaceOf } from "./fluxOwner";
+} from "../pause/pauseRecord.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { ownValues, APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release.ts";
+import { isChartInFolder } from "./nextChart.ts";
+import { ownChart } from "./ownChart.ts";
+import { isAsPaused, upgradeWithoutPause, PAUSED_SPEC, requestNow, restoreUpgradePatch } from "./fluxPause.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { kubectl } from "../../config/commands.ts";
+import { UPGRADE_ANNOTATION, type HelmRelease, requireHelmRelease, fluxRelease } from "./helmRelease.ts";
+import { ownerPath, RECONCILE, isAppliedByResourceSet, pausedOwners, namespaceOf } from "./fluxOwner.ts";
 import {
   enableResourceSet,
   reconcileResourceSet,
   valuesNotInTemplate,
   waitForResourceSet,
-} from "./resourceSetResume";
-import { isSourceReadable, refreshSource, STAYS_PAUSED } from "./followedSource";
-import { sourceOf } from "./fluxSources";
-import { reconcileKustomization } from "./gitRun";
-import { isDisabled, isResourceSet } from "./resourceSet";
-import { NotMerged } from "../../run/awaitedMerge";
-import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values";
-import { FILE_SERVER_ANNOTATION } from "../fileStorage/fileServerRecord";
-import { planFileStorage } from "../fileStorage/fileStoragePlan";
-import { readLiveServer } from "../fileStorage/liveServer";
-import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../fileStorage/pins";
-import { addPins, removePins } from "./fluxPins";
+} from "./resourceSetResume.ts";
+import { isSourceReadable, refreshSource, STAYS_PAUSED } from "./followedSource.ts";
+import { sourceOf } from "./fluxSources.ts";
+import { reconcileKustomization } from "./gitRun.ts";
+import { isDisabled, isResourceSet } from "./resourceSet.ts";
+import { NotMerged } from "../../run/awaitedMerge.ts";
+import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values.ts";
+import { FILE_SERVER_ANNOTATION } from "../fileStorage/fileServerRecord.ts";
+import { planFileStorage } from "../fileStorage/fileStoragePlan.ts";
+import { readLiveServer } from "../fileStorage/liveServer.ts";
+import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../fileStorage/pins.ts";
+import { addPins, removePins } from "./fluxPins.ts";
 
 /**
  * Resumes the HelmRelease and the Kustomization or ResourceSet that applies it. That owner is resumed first, while

@@ -1,6 +1,6 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { Kustomization } from "./fluxObjects";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { Kustomization } from "./fluxObjects.ts";
 
 /** A Flux source object, such as a GitRepository, from which Flux gets files or a chart. */
 export interface FluxSource extends KubeObject {

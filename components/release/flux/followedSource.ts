@@ -1,9 +1,9 @@
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { refusal } from "../../run/landRefusal";
-import { differenceLine, valueDifferences } from "../values/valueDifferences";
-import { ownedValues } from "../values/serviceValues";
-import { appliedRevision, substitutes, variableValue, type Kustomization } from "./fluxObjects";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { refusal } from "../../run/landRefusal.ts";
+import { differenceLine, valueDifferences } from "../values/valueDifferences.ts";
+import { ownedValues } from "../values/serviceValues.ts";
+import { appliedRevision, substitutes, variableValue, type Kustomization } from "./fluxObjects.ts";
 import {
   commitOf,
   findSource,
@@ -11,21 +11,21 @@ import {
   describeSource,
   type FluxSource,
   type SourceRef,
-} from "./fluxSources";
-import { isMarked, journaledRecord, shortName, pauseStateOf } from "../pause/pauseRecord";
-import { type StepContext, Refused } from "../../run/step";
-import { until } from "../../run/until";
-import { wantedReplicas, wantsRaft, type Release } from "../release";
-import { kubectl } from "../../config/commands";
-import { ownerPath, RECONCILE, namespaceOf, pausedOwners, isAppliedByResourceSet } from "./fluxOwner";
-import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
-import type { ClusterVariables, GitValues, FollowedCommit } from "../landing";
-import { enableResourceSet } from "./resourceSetResume";
-import { NotMerged } from "../../run/awaitedMerge";
-import { isFromGit } from "./fieldConflicts";
-import { requestNow } from "./fluxPause";
-import { RAFT_SWITCHES } from "../../chart/modes";
-import { pathOf } from "../../chart/values";
+} from "./fluxSources.ts";
+import { isMarked, journaledRecord, shortName, pauseStateOf } from "../pause/pauseRecord.ts";
+import { type StepContext, Refused } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { wantedReplicas, wantsRaft, type Release } from "../release.ts";
+import { kubectl } from "../../config/commands.ts";
+import { ownerPath, RECONCILE, namespaceOf, pausedOwners, isAppliedByResourceSet } from "./fluxOwner.ts";
+import { helmReleaseIn, requireHelmRelease } from "./helmRelease.ts";
+import type { ClusterVariables, GitValues, FollowedCommit } from "../landing.ts";
+import { enableResourceSet } from "./resourceSetResume.ts";
+import { NotMerged } from "../../run/awaitedMerge.ts";
+import { isFromGit } from "./fieldConflicts.ts";
+import { requestNow } from "./fluxPause.ts";
+import { RAFT_SWITCHES } from "../../chart/modes.ts";
+import { pathOf } from "../../chart/values.ts";
 
 /** The timeout for Flux's source-controller to fetch from its remote. */
 const FETCH_SECONDS = 60;

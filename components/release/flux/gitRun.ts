@@ -4,13 +4,13 @@ import {
   describeReadyCondition,
   runSeconds,
   type Kustomization,
-} from "./fluxObjects";
-import { requestNow } from "./fluxPause";
-import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { ownerPath } from "./fluxOwner";
-import { helmReleaseIn } from "./helmRelease";
-import type { Release } from "../release";
+} from "./fluxObjects.ts";
+import { requestNow } from "./fluxPause.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { ownerPath } from "./fluxOwner.ts";
+import { helmReleaseIn } from "./helmRelease.ts";
+import type { Release } from "../release.ts";
 
 /** The Kustomization that applies the HelmRelease, if it is not suspended. */
 export interface RunningOwner {

@@ -1,18 +1,18 @@
-import { wasFromGit } from "./fieldConflicts";
-import type { Kustomization } from "./fluxObjects";
-import { sourceOf } from "./fluxSources";
-import { journaledRecord, shortName } from "../pause/pauseRecord";
-import { differenceLine, valueDifferences } from "../values/valueDifferences";
-import { ownedValues } from "../values/serviceValues";
-import { type StepContext, Refused } from "../../run/step";
-import { assertNewRevision, hasRaftFromGit, refreshSource } from "./followedSource";
-import { namespaceOf, applierOf, pausedOwners, RECONCILE } from "./fluxOwner";
-import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
-import { type Release, wantsRaft } from "../release";
-import { appliedValues } from "../record/appliedByHelm";
-import { OPERATOR_RECONCILE, isDisabled } from "./resourceSet";
-import { annotateResourceSet } from "./fluxCommands";
-import { at } from "../../cluster/fields";
+import { wasFromGit } from "./fieldConflicts.ts";
+import type { Kustomization } from "./fluxObjects.ts";
+import { sourceOf } from "./fluxSources.ts";
+import { journaledRecord, shortName } from "../pause/pauseRecord.ts";
+import { differenceLine, valueDifferences } from "../values/valueDifferences.ts";
+import { ownedValues } from "../values/serviceValues.ts";
+import { type StepContext, Refused } from "../../run/step.ts";
+import { assertNewRevision, hasRaftFromGit, refreshSource } from "./followedSource.ts";
+import { namespaceOf, applierOf, pausedOwners, RECONCILE } from "./fluxOwner.ts";
+import { helmReleaseIn, requireHelmRelease } from "./helmRelease.ts";
+import { type Release, wantsRaft } from "../release.ts";
+import { appliedValues } from "../record/appliedByHelm.ts";
+import { OPERATOR_RECONCILE, isDisabled } from "./resourceSet.ts";
+import { annotateResourceSet } from "./fluxCommands.ts";
+import { at } from "../../cluster/fields.ts";
 
 const NAME_IT = 'Name a checkout of the Git repository in "openbao-migration:git" (checkout and helmRelease)';
 

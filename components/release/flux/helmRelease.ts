@@ -1,8 +1,8 @@
-import { OUR_MANAGERS } from "../../cluster/fieldOwners";
-import { textAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { MergedValues, Release } from "../release";
-import { requestedChart } from "./fluxChart";
+import { OUR_MANAGERS } from "../../cluster/fieldOwners.ts";
+import { textAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { MergedValues, Release } from "../release.ts";
+import { requestedChart } from "./fluxChart.ts";
 
 /** The fields of a Flux HelmRelease that the steps use. */
 export interface HelmRelease extends KubeObject {

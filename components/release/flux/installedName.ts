@@ -1,4 +1,4 @@
-import { at, nameOf, textAt } from "../../cluster/fields";
+import { at, nameOf, textAt } from "../../cluster/fields.ts";
 
 /** The namespace and name of the StatefulSet that a HelmRelease installs. */
 export interface InstalledName {

@@ -1,13 +1,13 @@
 // Suspending a HelmRelease does not suspend its source, so a version range can select a newer chart during the pause.
-import type { ChartId } from "../../chart/defaults";
-import { numberAt, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { isExact, plainVersion } from "../../text/version";
-import { ifForbidden } from "../ifForbidden";
-import { helmReleaseOf, type Release, type ReleaseName } from "../release";
-import { chartSource, installedChart } from "./fluxChart";
-import { findSource } from "./fluxSources";
-import { requireHelmRelease } from "./helmRelease";
+import type { ChartId } from "../../chart/defaults.ts";
+import { numberAt, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { isExact, plainVersion } from "../../text/version.ts";
+import { ifForbidden } from "../ifForbidden.ts";
+import { helmReleaseOf, type Release, type ReleaseName } from "../release.ts";
+import { chartSource, installedChart } from "./fluxChart.ts";
+import { findSource } from "./fluxSources.ts";
+import { requireHelmRelease } from "./helmRelease.ts";
 
 /** Returns the chart with which Flux would upgrade the release now, or undefined if that is not known. */
 export async function nextFluxChart(

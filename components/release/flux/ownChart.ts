@@ -1,7 +1,7 @@
-import type { ManagedFields } from "../../cluster/fieldOwners";
-import { record } from "../../openbao/openBaoStatus";
-import { helmReleaseOf, type MergedValues, type ReleaseName } from "../release";
-import type { HelmRelease } from "./helmRelease";
+import type { ManagedFields } from "../../cluster/fieldOwners.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { helmReleaseOf, type MergedValues, type ReleaseName } from "../release.ts";
+import type { HelmRelease } from "./helmRelease.ts";
 
 /**
  * Returns a view of the HelmRelease as if it installed OpenBao's chart directly. If that chart is a subchart,

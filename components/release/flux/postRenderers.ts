@@ -1,11 +1,11 @@
 // Reads the Kustomize patches in a HelmRelease's post-renderers. Flux applies them after the Helm values, so they win.
 import { parseAllDocuments } from "yaml";
-import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { selectorMatchesLabels } from "../../cluster/selector";
-import type { FixedField } from "../delivery";
-import { GO_YAML } from "../values/goYaml";
-import type { HelmRelease } from "./helmRelease";
+import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { selectorMatchesLabels } from "../../cluster/selector.ts";
+import type { FixedField } from "../delivery.ts";
+import { GO_YAML } from "../values/goYaml.ts";
+import type { HelmRelease } from "./helmRelease.ts";
 
 /**
  * Returns the value that the last patch gives to a field of this object, if any patch sets it.

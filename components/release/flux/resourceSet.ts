@@ -1,8 +1,8 @@
 // A ResourceSet of the Flux Operator renders objects from a template and applies them. It differs from a
 // Kustomization in three ways: it is paused with an annotation, so its generation does not change; it cannot be
 // told to leave one object alone; and it has no source, because its template is part of its own spec.
-import type { KubeObject } from "../../cluster/kubeObject";
-import { durationSeconds, type Kustomization } from "./fluxObjects";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { durationSeconds, type Kustomization } from "./fluxObjects.ts";
 
 export const OPERATOR_GROUP = "fluxcd.controlplane.io";
 /** The field manager with which the Flux Operator applies objects. */

@@ -1,14 +1,14 @@
-import { ownersOf } from "../../cluster/fieldOwners";
-import { at, textAt } from "../../cluster/fields";
-import { ownedValues } from "../values/serviceValues";
-import type { StepContext } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
-import { isMarked, pauseStateOf, type PauseRecord } from "../pause/pauseRecord";
-import { readRelease, releasePath } from "../releaseReader";
-import { describeReadyCondition } from "./fluxObjects";
-import { RECONCILE, type Owner } from "./fluxOwner";
-import { requestNow } from "./fluxPause";
-import { requireHelmRelease, type HelmRelease } from "./helmRelease";
+import { ownersOf } from "../../cluster/fieldOwners.ts";
+import { at, textAt } from "../../cluster/fields.ts";
+import { ownedValues } from "../values/serviceValues.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until, adviseOnTimeout } from "../../run/until.ts";
+import { isMarked, pauseStateOf, type PauseRecord } from "../pause/pauseRecord.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { describeReadyCondition } from "./fluxObjects.ts";
+import { RECONCILE, type Owner } from "./fluxOwner.ts";
+import { requestNow } from "./fluxPause.ts";
+import { requireHelmRelease, type HelmRelease } from "./helmRelease.ts";
 import {
   hasApplied,
   isDisabled,
@@ -17,7 +17,7 @@ import {
   timeoutSeconds,
   type ResourceSet,
   hasAnswered,
-} from "./resourceSet";
+} from "./resourceSet.ts";
 
 /** Waits for a reconciliation that began before the ResourceSet was disabled. */
 export async function waitForResourceSet(ctx: StepContext, path: string): Promise<void> {

@@ -1,10 +1,10 @@
 import { parse } from "yaml";
-import { at, booleanAt, listAt, textAt, isMap } from "../../cluster/fields";
-import { KubeError, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import { GO_YAML } from "../values/goYaml";
-import type { HelmRelease } from "./helmRelease";
+import { at, booleanAt, listAt, textAt, isMap } from "../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import { GO_YAML } from "../values/goYaml.ts";
+import type { HelmRelease } from "./helmRelease.ts";
 
 type Values = Record<string, unknown>;
 

@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, normalize } from "node:path";
-import { record } from "../../openbao/openBaoStatus";
-import { listAt, textAt } from "../../cluster/fields";
-import type { HelmRecord } from "../record/helmRecord";
-import { renderingSubcharts } from "../record/manifestParts";
-import { helmText } from "../values/helmText";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { listAt, textAt } from "../../cluster/fields.ts";
+import type { HelmRecord } from "../record/helmRecord.ts";
+import { renderingSubcharts } from "../record/manifestParts.ts";
+import { helmText } from "../values/helmText.ts";
 
 /**
  * Returns the names of a release's subcharts. Helm does not store subcharts in its release record, so a

@@ -1,19 +1,19 @@
-import { KubeError } from "../../cluster/kubeClient";
+import { KubeError } from "../../cluster/kubeClient.ts";
 import {
   appliedBy,
   appliedByFlux,
   type DeliveryFacts,
   blockedBySubcharts,
   UPGRADE_YOURSELF,
-} from "../deliveryFacts";
-import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./plainHelmRelease";
-import { plainRelease } from "../record/helmName";
-import { HELM_PERMISSIONS, TOOL_READS, HELM_INGRESS_PERMISSIONS } from "./helmPermissions";
-import { pauseSecretPath } from "../pause/pauseSecret";
-import { GENERAL_ADVICE } from "../deliveryAdvice";
-import { upgradeWithHelm } from "../upgradeAdvice";
-import { helm } from "../../config/commands";
-import { releasePermissions } from "./releasePermissions";
+} from "../deliveryFacts.ts";
+import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./plainHelmRelease.ts";
+import { plainRelease } from "../record/helmName.ts";
+import { HELM_PERMISSIONS, TOOL_READS, HELM_INGRESS_PERMISSIONS } from "./helmPermissions.ts";
+import { pauseSecretPath } from "../pause/pauseSecret.ts";
+import { GENERAL_ADVICE } from "../deliveryAdvice.ts";
+import { upgradeWithHelm } from "../upgradeAdvice.ts";
+import { helm } from "../../config/commands.ts";
+import { releasePermissions } from "./releasePermissions.ts";
 
 export const helmFacts: DeliveryFacts = {
   who: "Helm itself",

@@ -1,6 +1,6 @@
-import type { Landing } from "../landing";
-import { wantedReplicas, wantsRaft } from "../release";
-import { NotMerged } from "../../run/awaitedMerge";
+import type { Landing } from "../landing.ts";
+import { wantedReplicas, wantsRaft } from "../release.ts";
+import { NotMerged } from "../../run/awaitedMerge.ts";
 
 /** With plain Helm, the user's next upgrade takes its values from the default branch of the checkout's remote. */
 export const helmLanding: Landing = {

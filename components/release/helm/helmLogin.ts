@@ -7,11 +7,11 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { pluginCredential } from "../../cluster/credentialPlugin";
-import { kubeConfigFiles } from "../../cluster/kubeConfigFiles";
-import type { Credential, KubeConfig } from "../../cluster/kubernetesLibrary";
-import { loginExpiry } from "../../cluster/loginExpiry";
-import { record } from "../../openbao/openBaoStatus";
+import { pluginCredential } from "../../cluster/credentialPlugin.ts";
+import { kubeConfigFiles } from "../../cluster/kubeConfigFiles.ts";
+import type { Credential, KubeConfig } from "../../cluster/kubernetesLibrary.ts";
+import { loginExpiry } from "../../cluster/loginExpiry.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
 
 const API_VERSION = "client.authentication.k8s.io/v1";
 const PRINT_SOCKET = 'require("node:net").connect(process.argv[1]).pipe(process.stdout)';

@@ -1,4 +1,4 @@
-import { CLUSTER, kubePermissions, type KubePermission } from "../../cluster/permission";
+import { CLUSTER, kubePermissions, type KubePermission } from "../../cluster/permission.ts";
 
 const RBAC = "rbac.authorization.k8s.io";
 

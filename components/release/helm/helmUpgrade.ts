@@ -1,10 +1,10 @@
-import { mutating } from "../../cluster/failpoint";
-import { record } from "../../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { subcharts, withChart } from "./helmChart";
-import { withHelmLogin } from "./helmLogin";
-import { plainRelease } from "../record/helmName";
+import { mutating } from "../../cluster/failpoint.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { subcharts, withChart } from "./helmChart.ts";
+import { withHelmLogin } from "./helmLogin.ts";
+import { plainRelease } from "../record/helmName.ts";
 import {
   deployedOf,
   helmRecord,
@@ -15,18 +15,18 @@ import {
   withStatus,
   type HelmRecord,
   type HelmRevision,
-} from "../record/helmRecord";
-import { wantsRaft } from "../release";
-import { merged } from "../values/mergeValues";
-import { hasValuesRecord } from "../values/originalValues";
-import { addedServiceValues, serviceLayer } from "../values/serviceValues";
-import { readRelease } from "../releaseReader";
-import { HelmError, helmVersion, runHelm, upgradeArgs, type HelmTarget } from "./runHelm";
-import { secretsPath } from "../../cluster/paths";
-import { helm } from "../../config/commands";
-import { repeatAfterLoss } from "../../cluster/link/linkWatch";
-import { settleRelease } from "./plainHelmRelease";
-import { MODE_DEFAULTS } from "../../chart/modes";
+} from "../record/helmRecord.ts";
+import { wantsRaft } from "../release.ts";
+import { merged } from "../values/mergeValues.ts";
+import { hasValuesRecord } from "../values/originalValues.ts";
+import { addedServiceValues, serviceLayer } from "../values/serviceValues.ts";
+import { readRelease } from "../releaseReader.ts";
+import { HelmError, helmVersion, runHelm, upgradeArgs, type HelmTarget } from "./runHelm.ts";
+import { secretsPath } from "../../cluster/paths.ts";
+import { helm } from "../../config/commands.ts";
+import { repeatAfterLoss } from "../../cluster/link/linkWatch.ts";
+import { settleRelease } from "./plainHelmRelease.ts";
+import { MODE_DEFAULTS } from "../../chart/modes.ts";
 
 /**
  * How long a revision that this program started may stay pending before its Helm process is considered dead.

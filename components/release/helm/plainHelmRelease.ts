@@ -1,12 +1,12 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import { plainRelease } from "../record/helmName";
-import type { ReleaseName, Release } from "../release";
-import { deployedOf, helmRecord, helmRevisions, isPending, type HelmRevision } from "../record/helmRecord";
-import { kubectl, helm } from "../../config/commands";
-import type { Remedy } from "../../config/remedy";
-import { PAUSE_SECRET, storedState } from "../pause/pauseSecret";
-import { applyLayers, readLayers } from "../values/layers";
-import { textAt } from "../../cluster/fields";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { plainRelease } from "../record/helmName.ts";
+import type { ReleaseName, Release } from "../release.ts";
+import { deployedOf, helmRecord, helmRevisions, isPending, type HelmRevision } from "../record/helmRecord.ts";
+import { kubectl, helm } from "../../config/commands.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import { PAUSE_SECRET, storedState } from "../pause/pauseSecret.ts";
+import { applyLayers, readLayers } from "../values/layers.ts";
+import { textAt } from "../../cluster/fields.ts";
 
 /**
  * An annotation with the newest Helm revision at the start of the pause, or with a later revision that the

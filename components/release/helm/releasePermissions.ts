@@ -1,10 +1,10 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { plainRelease } from "../record/helmName";
-import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
-import { objectsOf } from "../record/manifestObjects";
-import { CLUSTER, type KubePermission } from "../../cluster/permission";
-import type { ReleaseName } from "../release";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { plainRelease } from "../record/helmName.ts";
+import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord.ts";
+import { objectsOf } from "../record/manifestObjects.ts";
+import { CLUSTER, type KubePermission } from "../../cluster/permission.ts";
+import type { ReleaseName } from "../release.ts";
 
 /** One resource type, as the API server's discovery endpoint lists it. */
 interface Kind {

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
-import { plainRelease } from "../record/helmName";
-import type { ReleaseName } from "../release";
-import { helmText } from "../values/helmText";
+import { plainRelease } from "../record/helmName.ts";
+import type { ReleaseName } from "../release.ts";
+import { helmText } from "../values/helmText.ts";
 
 /** The release and the cluster on which Helm runs. */
 export interface HelmTarget extends ReleaseName {

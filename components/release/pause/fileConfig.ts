@@ -1,15 +1,15 @@
 // Keeps a copy of the server config for file storage if this program cannot read the user's Helm values. With the copy, it
 // can let the old server survive a restart, and a rollback does not depend on the chart's default config.
-import { disowningPatch } from "../../cluster/fieldOwners";
-import { at } from "../../cluster/fields";
-import { configMapsPath } from "../../cluster/paths";
-import type { StepContext } from "../../run/step";
-import { renderedStorage } from "../liveRelease";
-import type { Release, ReleaseName } from "../release";
-import { pauseSecretPath, storedIn } from "./pauseSecret";
-import { configMapName } from "../../chart/objects";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
+import { disowningPatch } from "../../cluster/fieldOwners.ts";
+import { at } from "../../cluster/fields.ts";
+import { configMapsPath } from "../../cluster/paths.ts";
+import type { StepContext } from "../../run/step.ts";
+import { renderedStorage } from "../liveRelease.ts";
+import type { Release, ReleaseName } from "../release.ts";
+import { pauseSecretPath, storedIn } from "./pauseSecret.ts";
+import { configMapName } from "../../chart/objects.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
 
 /** The key of the pause Secret that has the ConfigMap's data, as JSON. The number is the version of that format. */
 const FILE_CONFIG_KEY = "file-config-1.json";

@@ -1,17 +1,17 @@
 import type { V1CronJob } from "@kubernetes/client-node";
-import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { whoResumed } from "../flux/fieldConflicts";
-import type { StepContext, Obstacle } from "../../run/step";
-import { readRelease, releasePath } from "../releaseReader";
-import { APPLYING_ANNOTATION, PAUSED_ANNOTATION, type PauseState, type Release } from "../release";
-import { deliveryInfo } from "../deliveryInfo";
-import { RECONCILE, pausedOwners } from "../flux/fluxOwner";
-import { helmReleaseIn } from "../flux/helmRelease";
-import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceSet";
-import { requestNow } from "../flux/fluxPause";
-import { annotateResourceSet } from "../flux/fluxCommands";
-import { phaseOf } from "../../run/phase";
+import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { whoResumed } from "../flux/fieldConflicts.ts";
+import type { StepContext, Obstacle } from "../../run/step.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { APPLYING_ANNOTATION, PAUSED_ANNOTATION, type PauseState, type Release } from "../release.ts";
+import { deliveryInfo } from "../deliveryInfo.ts";
+import { RECONCILE, pausedOwners } from "../flux/fluxOwner.ts";
+import { helmReleaseIn } from "../flux/helmRelease.ts";
+import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceSet.ts";
+import { requestNow } from "../flux/fluxPause.ts";
+import { annotateResourceSet } from "../flux/fluxCommands.ts";
+import { phaseOf } from "../../run/phase.ts";
 
 /** An object that can be suspended: a Kustomization, a HelmRelease or a CronJob. */
 export interface Suspendable extends KubeObject {

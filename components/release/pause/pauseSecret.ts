@@ -1,10 +1,10 @@
-import { disowningPatch, managersOf, OUR_MANAGERS } from "../../cluster/fieldOwners";
-import { KubeError, removeIfExists } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath, secretsPath } from "../../cluster/paths";
-import type { StepContext } from "../../run/step";
-import type { Release } from "../release";
-import { ownSecret } from "../../cluster/ownSecret";
+import { disowningPatch, managersOf, OUR_MANAGERS } from "../../cluster/fieldOwners.ts";
+import { KubeError, removeIfExists } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { statefulSetsPath, secretsPath } from "../../cluster/paths.ts";
+import type { StepContext } from "../../run/step.ts";
+import type { Release } from "../release.ts";
+import { ownSecret } from "../../cluster/ownSecret.ts";
 
 /**
  * The name of the Secret that records the pause when there is no Flux HelmRelease. It exists from step pause

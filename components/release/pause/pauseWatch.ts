@@ -1,13 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { deliveryInfo } from "../deliveryInfo";
-import { releasePath } from "../releaseReader";
-import { isOwner, pauseBroken, resumedBySomebody, writersOf, writerOf } from "./pauseRecord";
-import { Refused, type StepContext, type Obstacle } from "../../run/step";
-import { withAbortableWaits } from "../../run/waitGuard";
-import { underLease } from "../../access/underLease";
-import type { InputField } from "../../run/stepInput";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { deliveryInfo } from "../deliveryInfo.ts";
+import { releasePath } from "../releaseReader.ts";
+import { isOwner, pauseBroken, resumedBySomebody, writersOf, writerOf } from "./pauseRecord.ts";
+import { Refused, type StepContext, type Obstacle } from "../../run/step.ts";
+import { withAbortableWaits } from "../../run/waitGuard.ts";
+import { underLease } from "../../access/underLease.ts";
+import type { InputField } from "../../run/stepInput.ts";
 
 /** The polling interval for the objects that are not watched: the CronJobs and Helm's revisions. */
 const POLL_INTERVAL_MS = 5_000;

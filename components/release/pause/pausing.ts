@@ -1,10 +1,10 @@
-import { hasOurLabels } from "../../cluster/fieldOwners";
+import { hasOurLabels } from "../../cluster/fieldOwners.ts";
 import type { V1Job } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { deliveryOf } from "../deliveryOf";
-import { readRelease, releasePath } from "../releaseReader";
-import { isReconciling, describeReadyCondition, runSeconds, type Kustomization } from "../flux/fluxObjects";
-import { removeOwnJob } from "../../jobs/nodeJob";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { deliveryOf } from "../deliveryOf.ts";
+import { readRelease, releasePath } from "../releaseReader.ts";
+import { isReconciling, describeReadyCondition, runSeconds, type Kustomization } from "../flux/fluxObjects.ts";
+import { removeOwnJob } from "../../jobs/nodeJob.ts";
 import {
   isMarked,
   isOwner,
@@ -13,15 +13,15 @@ import {
   ownerPause,
   writersOf,
   type Writer,
-} from "./pauseRecord";
-import type { Facts, StepContext } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
-import { helmReleaseOf } from "../release";
-import { kubectl } from "../../config/commands";
-import { ownerPath } from "../flux/fluxOwner";
-import { helmReleaseIn } from "../flux/helmRelease";
-import { isResourceSet, hasAnswered, type ResourceSet } from "../flux/resourceSet";
-import { waitForResourceSet } from "../flux/resourceSetResume";
+} from "./pauseRecord.ts";
+import type { Facts, StepContext } from "../../run/step.ts";
+import { until, adviseOnTimeout } from "../../run/until.ts";
+import { helmReleaseOf } from "../release.ts";
+import { kubectl } from "../../config/commands.ts";
+import { ownerPath } from "../flux/fluxOwner.ts";
+import { helmReleaseIn } from "../flux/helmRelease.ts";
+import { isResourceSet, hasAnswered, type ResourceSet } from "../flux/resourceSet.ts";
+import { waitForResourceSet } from "../flux/resourceSetResume.ts";
 
 /** True when nothing is left for `pauseAll` to do. */
 export async function allPaused(ctx: StepContext): Promise<boolean> {

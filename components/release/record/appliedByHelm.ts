@@ -1,9 +1,9 @@
-import type { KubeReader } from "../../cluster/kubeClient";
-import { record } from "../../openbao/openBaoStatus";
-import { recordedRelease } from "./helmName";
-import { helmRecord, helmRevisions, type HelmRecord } from "./helmRecord";
-import { type ReleaseName, type Release, chartValues } from "../release";
-import type { StepContext } from "../../run/step";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { recordedRelease } from "./helmName.ts";
+import { helmRecord, helmRevisions, type HelmRecord } from "./helmRecord.ts";
+import { type ReleaseName, type Release, chartValues } from "../release.ts";
+import type { StepContext } from "../../run/step.ts";
 
 /** The newest revision of a Helm release. */
 export interface AppliedByHelm {

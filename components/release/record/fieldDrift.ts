@@ -1,7 +1,7 @@
-import { at as valueAt, isMap, textAt } from "../../cluster/fields";
-import { withoutCopyContainer } from "../../cluster/copyContainer";
-import { isRestartMarker } from "../../cluster/restartMarkers";
-import type { FieldStep } from "../../cluster/fieldOwners";
+import { at as valueAt, isMap, textAt } from "../../cluster/fields.ts";
+import { withoutCopyContainer } from "../../cluster/copyContainer.ts";
+import { isRestartMarker } from "../../cluster/restartMarkers.ts";
+import type { FieldStep } from "../../cluster/fieldOwners.ts";
 
 /** A field that differs between a Helm manifest and the live object. The field's value is not included. */
 export interface FieldDifference {

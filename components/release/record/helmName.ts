@@ -1,5 +1,5 @@
-import { labelsAt } from "../../cluster/fields";
-import { helmReleaseOf, type ReleaseName, type Release } from "../release";
+import { labelsAt } from "../../cluster/fields.ts";
+import { helmReleaseOf, type ReleaseName, type Release } from "../release.ts";
 
 /**
  * The name of a Helm release. It often differs from the config key `release`, which is the StatefulSet's

@@ -1,10 +1,10 @@
 import { gunzipSync, gzipSync } from "node:zlib";
-import { at, listAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
-import type { HelmPlace } from "./helmName";
-import { secretsPath } from "../../cluster/paths";
+import { at, listAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import type { HelmPlace } from "./helmName.ts";
+import { secretsPath } from "../../cluster/paths.ts";
 
 /**
  * The label that marks a Helm revision as created by this program. Helm copies labels to later revisions, so

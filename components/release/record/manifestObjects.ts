@@ -1,6 +1,6 @@
 import { parseAllDocuments } from "yaml";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { GO_YAML } from "../values/goYaml";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { GO_YAML } from "../values/goYaml.ts";
 
 /** Returns the parts of an object that a chart can change: all but its identity and its status. */
 export function contentOf(object: KubeObject): Record<string, unknown> {

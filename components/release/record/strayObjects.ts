@@ -3,23 +3,23 @@
 // remove nothing at all. The chart's PodDisruptionBudget for one server would then block every node drain, and the UI
 // Service would still select a leader.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { at, nameOf } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { collectionPath, statefulSetsPath } from "../../cluster/paths";
-import { record } from "../../openbao/openBaoStatus";
-import type { StepContext } from "../../run/step";
-import { helmOwnerOf, recordedRelease } from "./helmName";
-import { deployedOf, helmRecord, helmRevisions, type HelmRevision } from "./helmRecord";
-import { wantsRaft, helmReleaseOf } from "../release";
-import { readRelease } from "../releaseReader";
-import { objectsOf } from "./manifestObjects";
-import { exactPatch } from "../values/originalValues";
-import { kubectl, type Command } from "../../config/commands";
-import { NOTE } from "../../run/stepEvents";
-import { liveObject } from "../edits/liveObject";
-import { ifForbidden } from "../ifForbidden";
-import { addedObjects, NODE_ID } from "../../chart/objects";
-import { nodeIdPatch } from "../../chart/raftRendering";
+import { at, nameOf } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { collectionPath, statefulSetsPath } from "../../cluster/paths.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import type { StepContext } from "../../run/step.ts";
+import { helmOwnerOf, recordedRelease } from "./helmName.ts";
+import { deployedOf, helmRecord, helmRevisions, type HelmRevision } from "./helmRecord.ts";
+import { wantsRaft, helmReleaseOf } from "../release.ts";
+import { readRelease } from "../releaseReader.ts";
+import { objectsOf } from "./manifestObjects.ts";
+import { exactPatch } from "../values/originalValues.ts";
+import { kubectl, type Command } from "../../config/commands.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { liveObject } from "../edits/liveObject.ts";
+import { ifForbidden } from "../ifForbidden.ts";
+import { addedObjects, NODE_ID } from "../../chart/objects.ts";
+import { nodeIdPatch } from "../../chart/raftRendering.ts";
 
 /** These kinds are never deleted or patched from a manifest, because they contain data or run the server. */
 const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];

@@ -1,13 +1,13 @@
-import { at } from "../../cluster/fields";
+import { at } from "../../cluster/fields.ts";
 import {
   editedValues,
   hardenedValues,
   wholePaths,
   type HardenedValues,
-} from "../../openbao/config/hardenedValues";
-import { ServerConfigError } from "../../openbao/config/hclTokens";
-import { valueHasCredential } from "../../openbao/config/literalCredentials";
-import { effectiveValues, type DesiredValues } from "../release";
+} from "../../openbao/config/hardenedValues.ts";
+import { ServerConfigError } from "../../openbao/config/hclTokens.ts";
+import { valueHasCredential } from "../../openbao/config/literalCredentials.ts";
+import { effectiveValues, type DesiredValues } from "../release.ts";
 
 /**
  * Returns the release's own values after stage harden. A list in them replaces that of `spec.valuesFrom`, so it gets the

@@ -1,4 +1,4 @@
-import { escapeForGo } from "../../text/toYaml";
+import { escapeForGo } from "../../text/toYaml.ts";
 
 /**
  * Returns values as the text of a file that Helm reads. JSON is valid YAML, and leaves no doubt about a value's type.

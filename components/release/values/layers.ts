@@ -1,14 +1,14 @@
 // Without an object that Pulumi can patch, the Helm values that the migration sets are stored in layers: two
 // ConfigMaps that Pulumi creates, and the overlay that steps write into the pause Secret.
 import { parse } from "yaml";
-import { removeIfExists, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
-import { wantsRaft, type ReleaseName } from "../release";
-import { merged, mergedChanges } from "./mergeValues";
-import { pauseSecretPath } from "../pause/pauseSecret";
-import type { StepContext } from "../../run/step";
-import { toYaml } from "../../text/toYaml";
+import { removeIfExists, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { wantsRaft, type ReleaseName } from "../release.ts";
+import { merged, mergedChanges } from "./mergeValues.ts";
+import { pauseSecretPath } from "../pause/pauseSecret.ts";
+import type { StepContext } from "../../run/step.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 /**
  * Pulumi stores each layer of Helm values in a ConfigMap, so that the user can read it in the preview. This

@@ -1,5 +1,5 @@
-import { isMap } from "../../cluster/fields";
-import { record } from "../../openbao/openBaoStatus";
+import { isMap } from "../../cluster/fields.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
 
 /** Deep-merges `over` into `base`. A null value removes the key, as in Helm values and in a merge patch. */
 export function merged(

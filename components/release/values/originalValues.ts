@@ -1,8 +1,8 @@
-import { record } from "../../openbao/openBaoStatus";
-import type { MigrationMethod } from "../../config/migrationMethod";
-import { APPLYING_ANNOTATION, wantedReplicas, wantsRaft, type DesiredValues, type Release } from "../release";
-import { at, isMap } from "../../cluster/fields";
-import { OWNED_VALUES } from "../../chart/modes";
+import { record } from "../../openbao/openBaoStatus.ts";
+import type { MigrationMethod } from "../../config/migrationMethod.ts";
+import { APPLYING_ANNOTATION, wantedReplicas, wantsRaft, type DesiredValues, type Release } from "../release.ts";
+import { at, isMap } from "../../cluster/fields.ts";
+import { OWNED_VALUES } from "../../chart/modes.ts";
 
 /**
  * The annotation that stores the original settings of the Helm values that this program changes

@@ -1,14 +1,14 @@
 import type { Input } from "@pulumi/pulumi";
-import { listAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { statefulSetsPath } from "../../cluster/paths";
-import { setsNodeId } from "../../cluster/readWorkload";
-import { serverContainer } from "../../cluster/serverContainer";
-import type { MigrationMethod } from "../../config/migrationMethod";
-import { deliveryInfo } from "../deliveryInfo";
-import type { ReleaseName } from "../release";
-import { raftValues } from "../../chart/modes";
-import { type HelmValues } from "../../chart/values";
+import { listAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { setsNodeId } from "../../cluster/readWorkload.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import type { MigrationMethod } from "../../config/migrationMethod.ts";
+import { deliveryInfo } from "../deliveryInfo.ts";
+import type { ReleaseName } from "../release.ts";
+import { raftValues } from "../../chart/modes.ts";
+import type { HelmValues } from "../../chart/values.ts";
 
 /**
  * Returns the layer of Helm values that switches the chart to Raft. With Flux, the layer omits the replica

@@ -2,20 +2,20 @@
 // the objects. Otherwise they are derived from the live objects, in the way that the official chart would
 // render them.
 import type { V1Service, V1StatefulSet } from "@kubernetes/client-node";
-import type { PlannedWrite } from "../../cluster/dryRun";
-import { nameOf } from "../../cluster/fields";
-import { KubeError, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { collectionPath } from "../../cluster/paths";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
-import { record } from "../../openbao/openBaoStatus";
-import type { HelmRecord } from "../record/helmRecord";
-import { renderManifest } from "../helm/helmUpgrade";
-import { objectsOf } from "../record/manifestObjects";
-import { exactPatch } from "./originalValues";
-import { raftLayer } from "./raftLayer";
-import type { HelmTarget } from "../helm/runHelm";
-import { merged } from "./mergeValues";
+import type { PlannedWrite } from "../../cluster/dryRun.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { collectionPath } from "../../cluster/paths.ts";
+import type { ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import type { HelmRecord } from "../record/helmRecord.ts";
+import { renderManifest } from "../helm/helmUpgrade.ts";
+import { objectsOf } from "../record/manifestObjects.ts";
+import { exactPatch } from "./originalValues.ts";
+import { raftLayer } from "./raftLayer.ts";
+import type { HelmTarget } from "../helm/runHelm.ts";
+import { merged } from "./mergeValues.ts";
 import {
   ACTIVE_LABEL,
   activeService,
@@ -23,9 +23,9 @@ import {
   configMapName,
   ROUTES,
   uiService,
-} from "../../chart/objects";
-import { isEnabled, raftPatch, renderAddedObjects } from "../../chart/raftRendering";
-import { valueIn, VALUES } from "../../chart/values";
+} from "../../chart/objects.ts";
+import { isEnabled, raftPatch, renderAddedObjects } from "../../chart/raftRendering.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
 
 /** The release that will receive the Helm values for Raft. */
 export interface RaftSource {

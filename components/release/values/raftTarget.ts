@@ -1,31 +1,31 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { statefulSetsPath } from "../../cluster/paths";
-import { readPodProxy } from "../../cluster/podProxy";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { TlsConfig } from "../../config/platformConfig";
-import { raftTiming } from "../../config/raftClusterConfig";
-import { cacheSetting } from "../../openbao/config/cacheSetting";
-import { chartConfig } from "../../openbao/config/chartConfig";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
-import { readAdditionalConfig } from "../../openbao/config/configFiles";
-import { deployedOptions } from "../../openbao/config/deployedOptions";
-import { readJoinRoute, routeBypassingProxy } from "../../openbao/config/joinRoute";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { readPodProxy } from "../../cluster/podProxy.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { TlsConfig } from "../../config/platformConfig.ts";
+import { raftTiming } from "../../config/raftClusterConfig.ts";
+import { cacheSetting } from "../../openbao/config/cacheSetting.ts";
+import { chartConfig } from "../../openbao/config/chartConfig.ts";
+import type { ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { readAdditionalConfig } from "../../openbao/config/configFiles.ts";
+import { deployedOptions } from "../../openbao/config/deployedOptions.ts";
+import { readJoinRoute, routeBypassingProxy } from "../../openbao/config/joinRoute.ts";
 import {
   joinTrust,
   type JoinRoute,
   type RaftConfigOptions,
   type RaftTuning,
-} from "../../openbao/config/retryJoin";
-import { standbyReadsSetting } from "../../openbao/config/standbyReads";
-import { haRaftConfig, singleServerConfig, standaloneConfig } from "../../openbao/config/targetValues";
-import { retunedConfig } from "../../openbao/config/raftConfig";
-import { DEFAULT_MAX_ENTRY_BYTES, entryBytes, entryLimit } from "../../run/entrySize";
-import type { StoreFacts } from "../../run/storeFacts";
-import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
-import { renderedConfig, storageTypeIn } from "../liveRelease";
-import { configValue } from "../../openbao/config/configValue";
-import { configMapName } from "../../chart/objects";
+} from "../../openbao/config/retryJoin.ts";
+import { standbyReadsSetting } from "../../openbao/config/standbyReads.ts";
+import { haRaftConfig, singleServerConfig, standaloneConfig } from "../../openbao/config/targetValues.ts";
+import { retunedConfig } from "../../openbao/config/raftConfig.ts";
+import { DEFAULT_MAX_ENTRY_BYTES, entryBytes, entryLimit } from "../../run/entrySize.ts";
+import type { StoreFacts } from "../../run/storeFacts.ts";
+import { effectiveValues, wantsRaft, type DesiredValues } from "../release.ts";
+import { renderedConfig, storageTypeIn } from "../liveRelease.ts";
+import { configValue } from "../../openbao/config/configValue.ts";
+import { configMapName } from "../../chart/objects.ts";
 
 /**
  * The settings that determine the Raft config, in addition to the live server config. They come from the

@@ -1,12 +1,12 @@
 // The Helm values that make the chart's Services route only to ready pods. The migration only ever adds such a
 // value where the user has set none, so the journal's list of the added values is all that a rollback needs
 // (docs/adr/0019-services-route-to-ready-pods.md).
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import type { StepContext } from "../../run/step";
-import { mergedChanges } from "./mergeValues";
-import { OWNED_VALUES, replicaValues } from "../../chart/modes";
-import { activeService, standbyService, uiService } from "../../chart/objects";
-import { helmValues, pathOf, valueIn, VALUES } from "../../chart/values";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { StepContext } from "../../run/step.ts";
+import { mergedChanges } from "./mergeValues.ts";
+import { OWNED_VALUES, replicaValues } from "../../chart/modes.ts";
+import { activeService, standbyService, uiService } from "../../chart/objects.ts";
+import { helmValues, pathOf, valueIn, VALUES } from "../../chart/values.ts";
 
 export const SERVICE_VALUES = [VALUES.servicePublishesNotReady, VALUES.uiPublishesNotReady] as const;
 

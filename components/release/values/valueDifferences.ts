@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { isMap } from "../../cluster/fields";
+import { isMap } from "../../cluster/fields.ts";
 
 /**
  * The placeholder for a Flux variable whose value this program cannot know, such as one from a Secret. It

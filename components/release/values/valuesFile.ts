@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
-import { replacePrivateFile } from "../../local/privateFile";
-import { Refused } from "../../run/step";
-import { ignoreOutput } from "../../local/gitIgnore";
-import { fileHasCredential } from "../../openbao/config/literalCredentials";
-import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
+import { replacePrivateFile } from "../../local/privateFile.ts";
+import { Refused } from "../../run/step.ts";
+import { ignoreOutput } from "../../local/gitIgnore.ts";
+import { fileHasCredential } from "../../openbao/config/literalCredentials.ts";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes.ts";
 
 /**
  * Writes Helm values to the file that the config key `valuesFile` names, below a comment for whoever copies

@@ -1,25 +1,25 @@
-import type { EveryStep } from "../../cluster/stepFacts";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
-import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
-import type { StepContext } from "../../run/step";
-import { releaseStatefulSetFields } from "../pause/pauseSecret";
-import { applicationsOf, hasAutoSync } from "../argocd/argoApplications";
-import { detectDeploymentTool } from "../detectTool";
-import { detectWrapper, type Wrapper } from "./wrapperChart";
-import { appliedByHelm } from "../record/appliedByHelm";
-import { dependencyWith } from "../record/manifestParts";
-import { helmReleaseOf } from "../release";
-import { readRelease } from "../releaseReader";
-import { merged } from "./mergeValues";
-import { writeValuesFile } from "./valuesFile";
-import { snippetOf, type RemedyPart } from "../../config/remedy";
-import { kubectl } from "../../config/commands";
-import { LAYER_KEY, layerOf, layerPath, LAYERS } from "./layers";
-import { ifForbidden } from "../ifForbidden";
-import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
-import { toYaml } from "../../text/toYaml";
+import type { EveryStep } from "../../cluster/stepFacts.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../cluster/paths.ts";
+import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues.ts";
+import type { StepContext } from "../../run/step.ts";
+import { releaseStatefulSetFields } from "../pause/pauseSecret.ts";
+import { applicationsOf, hasAutoSync } from "../argocd/argoApplications.ts";
+import { detectDeploymentTool } from "../detectTool.ts";
+import { detectWrapper, type Wrapper } from "./wrapperChart.ts";
+import { appliedByHelm } from "../record/appliedByHelm.ts";
+import { dependencyWith } from "../record/manifestParts.ts";
+import { helmReleaseOf } from "../release.ts";
+import { readRelease } from "../releaseReader.ts";
+import { merged } from "./mergeValues.ts";
+import { writeValuesFile } from "./valuesFile.ts";
+import { snippetOf, type RemedyPart } from "../../config/remedy.ts";
+import { kubectl } from "../../config/commands.ts";
+import { LAYER_KEY, layerOf, layerPath, LAYERS } from "./layers.ts";
+import { ifForbidden } from "../ifForbidden.ts";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 /** For each tool that `detectDeploymentTool` can name, the place where the user has to enter the Helm values. */
 const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [

@@ -1,8 +1,8 @@
 // Detects a wrapper chart, which has OpenBao's chart as a dependency, where Helm keeps no release record.
 // Such a chart passes on only the values below the dependency's name.
 import { parse } from "yaml";
-import { at, labelsAt, listAt, textAt } from "../../cluster/fields";
-import { VALUES } from "../../chart/values";
+import { at, labelsAt, listAt, textAt } from "../../cluster/fields.ts";
+import { VALUES } from "../../chart/values.ts";
 
 const OFFICIAL_CHART = "openbao";
 

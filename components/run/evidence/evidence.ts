@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import { STAGES, type Stage } from "../../config/configSchema";
-import { isEntryOf, type JournalEntry, type JournalRun, type EntryKind } from "../../cluster/journal";
-import { planDigest, planParts } from "./planDigest";
+import { STAGES, type Stage } from "../../config/configSchema.ts";
+import { isEntryOf, type JournalEntry, type JournalRun, type EntryKind } from "../../cluster/journal.ts";
+import { planDigest, planParts } from "./planDigest.ts";
 
 /**
  * Clocks differ between machines, so a journal entry may be dated up to this long before the creation of the

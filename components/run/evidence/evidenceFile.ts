@@ -3,8 +3,8 @@
 // Pulumi backend.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { readTextFile } from "../../local/textFile";
-import { parseEvidence } from "./evidence";
+import { readTextFile } from "../../local/textFile.ts";
+import { parseEvidence } from "./evidence.ts";
 
 /** Returns the name of the file that tells a stack that its rehearsal has passed. */
 export function evidenceFile(stack: string): string {

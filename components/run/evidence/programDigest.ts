@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../config/projectRoot";
+import { PROJECT_ROOT } from "../../config/projectRoot.ts";
 
 /** The packages that the program imports or is built with. The other packages in package.json are tools for its development. */
 export const PROGRAM_PACKAGES: readonly string[] = [
@@ -14,7 +14,6 @@ export const PROGRAM_PACKAGES: readonly string[] = [
   "js-yaml",
   "log-update",
   "tar-stream",
-  "tsx",
   "wrap-ansi",
   "yaml",
   "zod",

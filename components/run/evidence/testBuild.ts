@@ -1,4 +1,4 @@
-import { versionNumbers } from "../../text/version";
+import { versionNumbers } from "../../text/version.ts";
 
 /**
  * The version of the test build of OpenBao 2.7, which a rehearsal compiles if it can neither pull an image nor find a

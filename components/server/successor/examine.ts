@@ -1,16 +1,16 @@
 // The part of the proof of a server's next pod that changes nothing, so that a preview can run it, too.
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { dryRun } from "../../cluster/dryRun";
-import { nameOf } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { podNeeds, quotaView, shortages, type QuotaView } from "../../cluster/quota";
-import { helperContainers } from "../../jobs/trialContainers";
-import { kubectl } from "../../config/commands";
-import { ifForbidden } from "../../release/ifForbidden";
-import { podOfSet, withPriorityOf } from "../nextPod";
-import { combine, problem, PROVEN, type Findings } from "./findings";
-import { readPlacement, readSurroundings, type Placement } from "./placement";
-import { lookUpReferences, referencesOf } from "./references";
+import { dryRun } from "../../cluster/dryRun.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { podNeeds, quotaView, shortages, type QuotaView } from "../../cluster/quota.ts";
+import { helperContainers } from "../../jobs/trialContainers.ts";
+import { kubectl } from "../../config/commands.ts";
+import { ifForbidden } from "../../release/ifForbidden.ts";
+import { podOfSet, withPriorityOf } from "../nextPod.ts";
+import { combine, problem, PROVEN, type Findings } from "./findings.ts";
+import { readPlacement, readSurroundings, type Placement } from "./placement.ts";
+import { lookUpReferences, referencesOf } from "./references.ts";
 
 /** The pod that will take the place of a running server's pod, and what is known about its start. */
 export interface Successor extends Placement {

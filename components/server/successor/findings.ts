@@ -1,4 +1,4 @@
-import type { RemedyPart } from "../../config/remedy";
+import type { RemedyPart } from "../../config/remedy.ts";
 
 /** A reason why a server's next pod would not start. */
 export interface StartProblem {

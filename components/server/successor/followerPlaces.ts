@@ -1,10 +1,10 @@
 // Finds nodes for the followers that do not exist yet, one after the other, as the scheduler will.
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { nameOf } from "../../cluster/fields";
-import { whyUnfit } from "../../cluster/nodeFit";
-import { neighbourRule, type Surroundings } from "../../cluster/podNeighbours";
-import { statefulSetView } from "../../cluster/readWorkload";
-import { podOfSet, withPriorityOf } from "../nextPod";
+import { nameOf } from "../../cluster/fields.ts";
+import { whyUnfit } from "../../cluster/nodeFit.ts";
+import { neighbourRule, type Surroundings } from "../../cluster/podNeighbours.ts";
+import { statefulSetView } from "../../cluster/readWorkload.ts";
+import { podOfSet, withPriorityOf } from "../nextPod.ts";
 
 /** The first follower that no node would take. */
 export interface UnplacedFollower {

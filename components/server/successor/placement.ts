@@ -1,25 +1,25 @@
 // Narrows down the nodes on which a server's next pod could run. The scheduler has no dry run, so a preview can only
 // compare cordons, taints, labels and the pods nearby. The scheduler itself then answers for the remaining nodes (startTest.ts).
 import type { V1Pod } from "@kubernetes/client-node";
-import { at } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
+import { at } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath } from "../../cluster/paths.ts";
 import {
   APART_RULE,
   isRequired,
   neighbourRule,
   SPREAD_RULE,
   type Surroundings,
-} from "../../cluster/podNeighbours";
-import type { RemedyPart } from "../../config/remedy";
-import { CORDONED, isSelected, whyUnfit } from "../../cluster/nodeFit";
-import { nodeTermsOf, nodeView, statefulSetView, type NodeView } from "../../cluster/readWorkload";
-import { clean } from "../../text/text";
-import { kubectl } from "../../config/commands";
-import { ifForbidden } from "../../release/ifForbidden";
-import { problem, PROVEN, unproven, type Findings } from "./findings";
-import { VALUES } from "../../chart/values";
+} from "../../cluster/podNeighbours.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { CORDONED, isSelected, whyUnfit } from "../../cluster/nodeFit.ts";
+import { nodeTermsOf, nodeView, statefulSetView, type NodeView } from "../../cluster/readWorkload.ts";
+import { clean } from "../../text/text.ts";
+import { kubectl } from "../../config/commands.ts";
+import { ifForbidden } from "../../release/ifForbidden.ts";
+import { problem, PROVEN, unproven, type Findings } from "./findings.ts";
+import { VALUES } from "../../chart/values.ts";
 
 export interface Placement extends Findings {
   /** The node of the running pod, unless it is known not to take the next pod. */

@@ -1,13 +1,13 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { nameOf } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { ordinalOf } from "../../cluster/readWorkload";
-import { probeResources } from "../../jobs/start/podResources";
-import type { StepInput } from "../../run/stepInput";
-import { examineSuccessor, untriedContainers } from "./examine";
-import { combine, PROVEN, unproven, type Findings } from "./findings";
-import { whyTestCannotRun } from "./startTest";
-import { buildTestPod, testPlaces } from "./testPod";
+import { nameOf } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { ordinalOf } from "../../cluster/readWorkload.ts";
+import { probeResources } from "../../jobs/start/podResources.ts";
+import type { StepInput } from "../../run/stepInput.ts";
+import { examineSuccessor, untriedContainers } from "./examine.ts";
+import { combine, PROVEN, unproven, type Findings } from "./findings.ts";
+import { whyTestCannotRun } from "./startTest.ts";
+import { buildTestPod, testPlaces } from "./testPod.ts";
 
 /**
  * Returns what the user must know about the successors of these pods before agreeing to a stop: the problems that can be

@@ -1,21 +1,21 @@
 // Proves that the next pod of a working server can start (docs/next-pod.md). podControl.ts runs this proof before it stops
 // such a server. Steps also run it before they change anything else for that stop.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { withoutCopyContainer } from "../../cluster/copyContainer";
-import { ordinalOf } from "../../cluster/readWorkload";
-import { probeResources } from "../../jobs/start/podResources";
-import { record, settledStatus } from "../../openbao/openBaoStatus";
-import { merged } from "../../release/values/mergeValues";
-import { Refused, type StepContext } from "../../run/step";
-import { currentLeader } from "../leader";
-import { refuseUnlessAdmitted } from "../nextPod";
-import { findPod, isServerRunning, readStatefulSet } from "../serverPods";
-import { BUSY_SECONDS, podNames } from "../serverState";
-import { examineSuccessor } from "./examine";
-import { combine, summarize, type Findings } from "./findings";
-import { runStartTests } from "./startTest";
-import { nodeIdPatch } from "../../chart/raftRendering";
-import type { NextPodFields } from "../../run/stepInput";
+import { withoutCopyContainer } from "../../cluster/copyContainer.ts";
+import { ordinalOf } from "../../cluster/readWorkload.ts";
+import { probeResources } from "../../jobs/start/podResources.ts";
+import { record, settledStatus } from "../../openbao/openBaoStatus.ts";
+import { merged } from "../../release/values/mergeValues.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { currentLeader } from "../leader.ts";
+import { refuseUnlessAdmitted } from "../nextPod.ts";
+import { findPod, isServerRunning, readStatefulSet } from "../serverPods.ts";
+import { BUSY_SECONDS, podNames } from "../serverState.ts";
+import { examineSuccessor } from "./examine.ts";
+import { combine, summarize, type Findings } from "./findings.ts";
+import { runStartTests } from "./startTest.ts";
+import { nodeIdPatch } from "../../chart/raftRendering.ts";
+import type { NextPodFields } from "../../run/stepInput.ts";
 
 /**
  * Proves the next pod of each of these servers, which are replaced one at a time. A server that is sealed or down is

@@ -1,22 +1,22 @@
 // Asks the scheduler and the kubelets about the followers before the outage, so that the user does not learn only
 // afterwards that the cluster has no room for them.
 import type { V1Pod } from "@kubernetes/client-node";
-import { withoutCopyContainer } from "../../cluster/copyContainer";
-import { dryRun } from "../../cluster/dryRun";
-import { nameOf } from "../../cluster/fields";
-import { findNodeAutoscaler } from "../../cluster/nodeAutoscaler";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetView } from "../../cluster/readWorkload";
-import { docsPath, setConfig } from "../../config/commands";
-import { probeResources } from "../../jobs/start/podResources";
-import { Refused, type StepContext } from "../../run/step";
-import { FOLLOWER_NODES_CHECK } from "../../run/stepInput";
-import { readStatefulSet } from "../serverPods";
-import { summarize } from "./findings";
-import { missingFollowers, nodesFor, withPod } from "./followerPlaces";
-import { readSurroundings } from "./placement";
-import { tryPod } from "./startTest";
-import { buildTestPod, placeOfNewPod } from "./testPod";
+import { withoutCopyContainer } from "../../cluster/copyContainer.ts";
+import { dryRun } from "../../cluster/dryRun.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import { findNodeAutoscaler } from "../../cluster/nodeAutoscaler.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { statefulSetView } from "../../cluster/readWorkload.ts";
+import { docsPath, setConfig } from "../../config/commands.ts";
+import { probeResources } from "../../jobs/start/podResources.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { FOLLOWER_NODES_CHECK } from "../../run/stepInput.ts";
+import { readStatefulSet } from "../serverPods.ts";
+import { summarize } from "./findings.ts";
+import { missingFollowers, nodesFor, withPod } from "./followerPlaces.ts";
+import { readSurroundings } from "./placement.ts";
+import { tryPod } from "./startTest.ts";
+import { buildTestPod, placeOfNewPod } from "./testPod.ts";
 
 /** @throws Refused if a follower's pod would not start (I42) */
 export async function proveFollowers(

@@ -1,13 +1,13 @@
 // Looks up the Secrets, ConfigMaps and PersistentVolumeClaims that a pod cannot start without. A running pod keeps what it
 // has read, so it does not notice that one of them is gone.
 import type { V1Container, V1PodSpec, V1Volume } from "@kubernetes/client-node";
-import { at, textAt } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { collectionPath } from "../../cluster/paths";
-import { clean } from "../../text/text";
-import { ifForbidden } from "../../release/ifForbidden";
-import { combine, problem, PROVEN, unproven, type Findings } from "./findings";
+import { at, textAt } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { collectionPath } from "../../cluster/paths.ts";
+import { clean } from "../../text/text.ts";
+import { ifForbidden } from "../../release/ifForbidden.ts";
+import { combine, problem, PROVEN, unproven, type Findings } from "./findings.ts";
 
 export const CLAIM_IN_DELETION =
   "Do not restart the server yet: Kubernetes cannot cancel the deletion, and completes it once no pod uses the claim. First set the reclaim policy of its PersistentVolume to Retain, and back up the volume. Then have your cluster administrator bind that volume to a new claim of the same name, which needs an outage.";

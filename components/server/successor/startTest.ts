@@ -1,18 +1,18 @@
 // Lets the scheduler and a kubelet answer whether a server's pod can start, with a pod that runs nothing (testPod.ts).
 import type { V1Pod } from "@kubernetes/client-node";
-import { dryRun } from "../../cluster/dryRun";
-import { nameOf } from "../../cluster/fields";
-import { KubeError, removeIfExists, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
-import type { Resources } from "../../jobs/probePods";
-import { isTimeout } from "../../jobs/start/podStart";
-import { readPodWarnings, redactLine } from "../../jobs/start/podWarnings";
-import { logProgress, type StepContext } from "../../run/step";
-import type { Successor } from "./examine";
-import { PROVEN, type Findings } from "./findings";
-import { buildTestPod, testPlaces, type TestPlace } from "./testPod";
-import { judgeDelay, judgePod, judgePulls, notTested, type TestResult } from "./testResult";
+import { dryRun } from "../../cluster/dryRun.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import { KubeError, removeIfExists, type KubeReader } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import type { Resources } from "../../jobs/probePods.ts";
+import { isTimeout } from "../../jobs/start/podStart.ts";
+import { readPodWarnings, redactLine } from "../../jobs/start/podWarnings.ts";
+import { logProgress, type StepContext } from "../../run/step.ts";
+import type { Successor } from "./examine.ts";
+import { PROVEN, type Findings } from "./findings.ts";
+import { buildTestPod, testPlaces, type TestPlace } from "./testPod.ts";
+import { judgeDelay, judgePod, judgePulls, notTested, type TestResult } from "./testResult.ts";
 
 type Pod = V1Pod & KubeObject;
 

@@ -1,16 +1,16 @@
 // Builds the pod of the start test. It has the images, users and scheduling rules of a server's next pod, but the command of
 // every container is a file that does not exist. So the kubelet pulls each image and creates each container, and nothing runs.
 import type { V1Affinity, V1Container, V1Pod, V1ResourceRequirements } from "@kubernetes/client-node";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
-import { bytesOf, nameOf } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { preempts } from "../../cluster/podNeighbours";
-import { podNeeds } from "../../cluster/quota";
-import type { Resources } from "../../jobs/probePods";
-import { OUTSIDE_MESH } from "../../jobs/serviceMesh";
-import { PROBE_LIMITS } from "../../jobs/start/podResources";
-import type { Successor } from "./examine";
-import { isMounted } from "./references";
+import { OUR_LABELS } from "../../cluster/fieldOwners.ts";
+import { bytesOf, nameOf } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { preempts } from "../../cluster/podNeighbours.ts";
+import { podNeeds } from "../../cluster/quota.ts";
+import type { Resources } from "../../jobs/probePods.ts";
+import { OUTSIDE_MESH } from "../../jobs/serviceMesh.ts";
+import { PROBE_LIMITS } from "../../jobs/start/podResources.ts";
+import type { Successor } from "./examine.ts";
+import { isMounted } from "./references.ts";
 
 export const NO_COMMAND = "/openbao-raft-migration-start-test-runs-nothing";
 

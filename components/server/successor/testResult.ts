@@ -1,10 +1,10 @@
 // Reads the answer of Kubernetes from a test pod. Only a cause that the real pod would have, too, is a problem. Every
 // other failure of the test pod leaves the start unproven.
 import type { V1ContainerStatus, V1Pod } from "@kubernetes/client-node";
-import { kubectl } from "../../config/commands";
-import { redactLine } from "../../jobs/start/podWarnings";
-import { combine, problem, unproven, PROVEN, type Findings } from "./findings";
-import { NO_COMMAND, requestsBeyond, type TestPlace } from "./testPod";
+import { kubectl } from "../../config/commands.ts";
+import { redactLine } from "../../jobs/start/podWarnings.ts";
+import { combine, problem, unproven, PROVEN, type Findings } from "./findings.ts";
+import { NO_COMMAND, requestsBeyond, type TestPlace } from "./testPod.ts";
 
 export type TestResult = Findings & { readonly isUnschedulable?: true };
 

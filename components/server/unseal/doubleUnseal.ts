@@ -3,12 +3,12 @@
 // that compete for leadership. If one loop makes it the leader, it answers every step-down request with
 // "already queued", and does not hand over the leadership when it is stopped (seen with OpenBao 2.4.0:
 // unsealWithRaft in vault/core.go).
-import { KubeError } from "../../cluster/kubeClient";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { amount } from "../../text/text";
-import { readServerLog } from "../serverPods";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { amount } from "../../text/text.ts";
+import { readServerLog } from "../serverPods.ts";
 
 /**
  * How long to wait for the postStart hook to unseal a follower. The hook's key takes effect within a second

@@ -1,10 +1,10 @@
-import type { UnsealKey } from "../../openbao/keys/keySecret";
-import { type OpenBao } from "../../openbao/openBaoClient";
-import { sealStatusIfUp, unseal, UnexpectedReply } from "../../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../../run/step";
-import { untilServer } from "../crashLog";
-import { keyPlaceNoun, addRightKey } from "../../openbao/keys/keySource";
-import { throwIfStopped } from "../../access/underLease";
+import type { UnsealKey } from "../../openbao/keys/keySecret.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { sealStatusIfUp, unseal, UnexpectedReply } from "../../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { untilServer } from "../crashLog.ts";
+import { keyPlaceNoun, addRightKey } from "../../openbao/keys/keySource.ts";
+import { throwIfStopped } from "../../access/underLease.ts";
 
 /**
  * How long this program keeps trying to unseal a server with the key from the key Secret. A server can be

@@ -2,13 +2,13 @@
 // store are lost. This has happened in practice, through a deployment tool that applied an old copy, and
 // through an init Job that found an empty server. So the keys are copied to an immutable Secret in stage
 // backup, and at the latest before an old store is moved out of the way.
-import { NoKey } from "../../openbao/keys/keySecret";
-import { keyBackupName, isCopied, backUpKeySecret, putBack } from "../../openbao/keys/keySecretWriter";
-import { withInitRefusals } from "../emptyStore";
-import { stageName } from "../../run/rollbackState";
-import { Refused, type StepContext } from "../../run/step";
-import { keyPlace } from "../../openbao/keys/keySource";
-import type { Concealed } from "../../openbao/keys/concealed";
+import { NoKey } from "../../openbao/keys/keySecret.ts";
+import { keyBackupName, isCopied, backUpKeySecret, putBack } from "../../openbao/keys/keySecretWriter.ts";
+import { withInitRefusals } from "../emptyStore.ts";
+import { stageName } from "../../run/rollbackState.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { keyPlace } from "../../openbao/keys/keySource.ts";
+import type { Concealed } from "../../openbao/keys/concealed.ts";
 
 /**
  * Copies the key Secret to an immutable backup Secret. With a key file, nothing is copied: its key shares

@@ -1,18 +1,18 @@
 // Waits for the key holders to unseal a server. Their key shares never pass through this program: it only
 // prints the command that they must run, and polls the server's seal status.
 import type { V1PodSpec } from "@kubernetes/client-node";
-import { serverContainer } from "../../cluster/serverContainer";
-import { isFollowerStep } from "../../cluster/stepIds";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import type { StepContext } from "../../run/step";
-import { untilServer } from "../crashLog";
-import { isUnsealedByHook } from "./doubleUnseal";
-import { roundOfRequest } from "./roundOfRequest";
-import { mountedCaFile, tlsOptions } from "../../openbao/tlsOptions";
-import { kubectl, keyHolderKubectl, type Command, quoteForShell } from "../../config/commands";
-import { adviseOnTimeout } from "../../run/until";
-import { formatShareCount } from "../../run/stepEvents";
-import { findPod } from "../serverPods";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { isFollowerStep } from "../../cluster/stepIds.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import type { StepContext } from "../../run/step.ts";
+import { untilServer } from "../crashLog.ts";
+import { isUnsealedByHook } from "./doubleUnseal.ts";
+import { roundOfRequest } from "./roundOfRequest.ts";
+import { mountedCaFile, tlsOptions } from "../../openbao/tlsOptions.ts";
+import { kubectl, keyHolderKubectl, type Command, quoteForShell } from "../../config/commands.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { formatShareCount } from "../../run/stepEvents.ts";
+import { findPod } from "../serverPods.ts";
 
 /**
  * The interval between two polls of the seal status. It can be long, because key shares are typed by hand.

@@ -1,31 +1,31 @@
 import { createHash } from "node:crypto";
-import { NoKey, type UnsealKey } from "../../openbao/keys/keySecret";
-import { putBack } from "../../openbao/keys/keySecretWriter";
-import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod";
-import { type SealedEntries, proveKey, storeDigest } from "../../openbao/keys/proveKey";
-import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
+import { NoKey, type UnsealKey } from "../../openbao/keys/keySecret.ts";
+import { putBack } from "../../openbao/keys/keySecretWriter.ts";
+import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod.ts";
+import { type SealedEntries, proveKey, storeDigest } from "../../openbao/keys/proveKey.ts";
+import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
 import {
   DAMAGED_FILES_TEXT,
   damagedFilesRemedy,
   LINE_BREAK_IN_NAME,
   UNREADABLE_FILES,
-} from "../../jobs/fileDamage";
-import { removeOwnJob, runJob } from "../../jobs/nodeJob";
-import { Refused, type StepContext, type Facts } from "../../run/step";
-import { recordedSnapshot, keyFacts } from "../snapshotFile";
-import { keyProofJob } from "../../jobs/stepJobs";
-import { baoInPod } from "../../openbao/tlsOptions";
-import { partsOf, type Remedy } from "../../config/remedy";
+} from "../../jobs/fileDamage.ts";
+import { removeOwnJob, runJob } from "../../jobs/nodeJob.ts";
+import { Refused, type StepContext, type Facts } from "../../run/step.ts";
+import { recordedSnapshot, keyFacts } from "../snapshotFile.ts";
+import { keyProofJob } from "../../jobs/stepJobs.ts";
+import { baoInPod } from "../../openbao/tlsOptions.ts";
+import { partsOf, type Remedy } from "../../config/remedy.ts";
 import {
   keyPlace,
   keyPlaceNoun,
   useKeyHolders,
   addRightKey,
   SAVE_PRESENT_KEY,
-} from "../../openbao/keys/keySource";
-import { currentLeader } from "../leader";
-import { readServerState } from "../serverState";
-import { isRollbackStep } from "../../cluster/stepIds";
+} from "../../openbao/keys/keySource.ts";
+import { currentLeader } from "../leader.ts";
+import { readServerState } from "../serverState.ts";
+import { isRollbackStep } from "../../cluster/stepIds.ts";
 
 /**
  * The maximum size of the encoded keyring and stored keys, in characters. A keyring grows by about 200

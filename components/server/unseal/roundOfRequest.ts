@@ -1,12 +1,12 @@
 // Names the round that a request to the key holders belongs to. A request gets the number of a planned round only until
 // the key holders have completed that round. The journal's entries do not show that if a step fails afterwards, so an
 // annotation of the journal's ConfigMap records each completed round.
-import { currentEntries, isEntryOf, JOURNAL_NAME, ONE_NODE_END, ROLLBACK_END } from "../../cluster/journal";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import type { StepContext } from "../../run/step";
-import { plannedRounds, remainingRounds, restartPurpose, type UnsealRound } from "../../run/unsealRounds";
-import { isFollowerStep, isRollbackStep } from "../../cluster/stepIds";
+import { currentEntries, isEntryOf, JOURNAL_NAME, ONE_NODE_END, ROLLBACK_END } from "../../cluster/journal.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import type { StepContext } from "../../run/step.ts";
+import { plannedRounds, remainingRounds, restartPurpose, type UnsealRound } from "../../run/unsealRounds.ts";
+import { isFollowerStep, isRollbackStep } from "../../cluster/stepIds.ts";
 
 const ANNOTATION_PREFIX = "openbao-raft-migration/round.";
 const ADDITIONAL = "Additional unseal round";

@@ -1,17 +1,17 @@
 // Unseals a sealed server with whichever unseal method applies: the key Secret or key file, the key
 // holders or auto-unseal (see openbao/keys/unsealMethod.ts).
-import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
-import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
-import type { UnsealKey } from "../../openbao/keys/keySecret";
-import { Refused, type StepContext } from "../../run/step";
-import { untilServer, quoteLogOnTimeout } from "../crashLog";
-import { untilKeyHoldersUnseal, type ServerInJob } from "./keyHolders";
-import { provenKey, testKeyAfterKeyHolders, unsealByHand } from "./provenKey";
-import { sendUnsealKey, unsealPod } from "./giveKey";
-import { setConfig } from "../../config/commands";
-import { adviseOnTimeout } from "../../run/until";
-import type { Remedy } from "../../config/remedy";
-import { keyPlace } from "../../openbao/keys/keySource";
+import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod.ts";
+import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus.ts";
+import type { UnsealKey } from "../../openbao/keys/keySecret.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { untilServer, quoteLogOnTimeout } from "../crashLog.ts";
+import { untilKeyHoldersUnseal, type ServerInJob } from "./keyHolders.ts";
+import { provenKey, testKeyAfterKeyHolders, unsealByHand } from "./provenKey.ts";
+import { sendUnsealKey, unsealPod } from "./giveKey.ts";
+import { setConfig } from "../../config/commands.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import { keyPlace } from "../../openbao/keys/keySource.ts";
 
 /** What a server logs every five seconds while its auto-unseal fails. */
 const AUTO_UNSEAL_FAILED = /failed to unseal core|error unsealing core/;

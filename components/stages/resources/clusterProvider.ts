@@ -1,6 +1,6 @@
 import * as k8s from "@pulumi/kubernetes";
-import { deliveryOf } from "../../release/deliveryOf";
-import type { MigrationConfig } from "../../config/configSchema";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
 
 /**
  * Creates the provider for all Kubernetes resources of the program. It uses the cluster that the preflight

@@ -1,8 +1,8 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { alertRules, type AlertRuleOptions } from "./alertRules";
-import { alertRuleName } from "../../cluster/alertRuleName";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
+import { alertRules, type AlertRuleOptions } from "./alertRules.ts";
+import { alertRuleName } from "../../cluster/alertRuleName.ts";
+import { OUR_LABELS } from "../../cluster/fieldOwners.ts";
 
 const TYPE = "openbao-migration:components:OpenBaoAlerts";
 

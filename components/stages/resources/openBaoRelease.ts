@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
-import { deliveryOf } from "../../release/deliveryOf";
-import { OUR_MANAGERS } from "../../cluster/fieldOwners";
-import type { ReleaseName } from "../../release/release";
-import { raftLayer } from "../../release/values/raftLayer";
-import { valuesLayer } from "./valuesLayer";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { OUR_MANAGERS } from "../../cluster/fieldOwners.ts";
+import type { ReleaseName } from "../../release/release.ts";
+import { raftLayer } from "../../release/values/raftLayer.ts";
+import { valuesLayer } from "./valuesLayer.ts";
 
 const TYPE = "openbao-migration:components:OpenBaoRelease";
 

@@ -1,6 +1,6 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { ciliumPolicyObject, type Direction, type PolicyForm } from "../../cluster/raftPolicyObjects";
+import { ciliumPolicyObject, type Direction, type PolicyForm } from "../../cluster/raftPolicyObjects.ts";
 
 const TYPE = "openbao-migration:components:RaftCiliumPolicy";
 

@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import { OUR_MANAGERS } from "../../cluster/fieldOwners";
-import type { ReleaseName } from "../../release/release";
-import { valuesLayer } from "./valuesLayer";
-import { replicasLayer, type ServiceValue } from "../../release/values/serviceValues";
+import { OUR_MANAGERS } from "../../cluster/fieldOwners.ts";
+import type { ReleaseName } from "../../release/release.ts";
+import { valuesLayer } from "./valuesLayer.ts";
+import { replicasLayer, type ServiceValue } from "../../release/values/serviceValues.ts";
 
 const TYPE = "openbao-migration:components:ReplicaChange";
 

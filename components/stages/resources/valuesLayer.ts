@@ -1,9 +1,9 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { deliveryOf } from "../../release/deliveryOf";
-import type { ReleaseName } from "../../release/release";
-import { LAYER_KEY, LAYERS } from "../../release/values/layers";
-import { toYaml } from "../../text/toYaml";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { ReleaseName } from "../../release/release.ts";
+import { LAYER_KEY, LAYERS } from "../../release/values/layers.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 export interface ValuesLayer extends ReleaseName {
   /**

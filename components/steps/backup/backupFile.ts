@@ -4,14 +4,14 @@
 // the copy's manifest.
 import { createWriteStream } from "node:fs";
 import { rm, stat } from "node:fs/promises";
-import { openPodSocket } from "../../cluster/podSocket";
-import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
-import { removeOwnJob, runJob } from "../../jobs/nodeJob";
-import { explainPendingJob } from "../../jobs/start/podStart";
-import { backupFileJob } from "../../jobs/stepJobs";
-import { archiveProblem } from "../../openbao/backupArchive";
-import { announcedSender, receiveArchive, type Sender } from "../../openbao/backupDownload";
-import { digestOf } from "../../openbao/snapshot/snapshotTransfer";
+import { openPodSocket } from "../../cluster/podSocket.ts";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
+import { removeOwnJob, runJob } from "../../jobs/nodeJob.ts";
+import { explainPendingJob } from "../../jobs/start/podStart.ts";
+import { backupFileJob } from "../../jobs/stepJobs.ts";
+import { archiveProblem } from "../../openbao/backupArchive.ts";
+import { announcedSender, receiveArchive, type Sender } from "../../openbao/backupDownload.ts";
+import { digestOf } from "../../openbao/snapshot/snapshotTransfer.ts";
 import {
   verifiedByAct,
   Refused,
@@ -19,16 +19,16 @@ import {
   type Observation,
   type Step,
   type StepContext,
-} from "../../run/step";
-import { until } from "../../run/until";
-import { podOfJob } from "../../server/testServerPod";
-import { readServerState } from "../../server/serverState";
-import { writeBackupFile, observeBackupFile } from "../localBackupFile";
-import { docsPath } from "../../config/commands";
-import { factsWhileDown } from "../../server/stoppedServer";
-import { NOTE } from "../../run/stepEvents";
+} from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { podOfJob } from "../../server/testServerPod.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { writeBackupFile, observeBackupFile } from "../localBackupFile.ts";
+import { docsPath } from "../../config/commands.ts";
+import { factsWhileDown } from "../../server/stoppedServer.ts";
+import { NOTE } from "../../run/stepEvents.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "backup-file": { file: "backupFile"; facts: LocalBackupFile & Manifest };
   }

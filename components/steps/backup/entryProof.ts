@@ -1,24 +1,24 @@
 // Has the trial's test servers open the storage entries, and decides whether the migration may go on.
-import type { EntryProof } from "../../cluster/stepFacts";
-import { docsPath, setConfig } from "../../config/commands";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { windowFor } from "../../openbao/inventory/readWindow";
-import { issuerKeys } from "../../openbao/issuer";
-import type { Credential } from "../../openbao/keys/concealed";
-import { supplyToken } from "../../openbao/keys/tokenProblem";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { UnexpectedReply } from "../../openbao/openBaoStatus";
-import type { Mount } from "../../openbao/passiveEngines";
-import { cleanFolders } from "../../openbao/storageEntries/cleanNames";
-import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
-import { openEntries } from "../../openbao/storageEntries/openEntries";
-import { outsideOwnPlaces } from "../../openbao/storageEntries/ownPlaces";
-import { entryProofSentence } from "../../run/comparisonLine";
-import { logProgress, Refused, type StepContext } from "../../run/step";
-import { MESSAGE, type MessageKind } from "../../run/stepEvents";
-import { amount } from "../../text/text";
-import { acceptIds } from "../comparisonVerdict";
-import { writeNames } from "../namesFile";
+import type { EntryProof } from "../../cluster/stepFacts.ts";
+import { docsPath, setConfig } from "../../config/commands.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import { windowFor } from "../../openbao/inventory/readWindow.ts";
+import { issuerKeys } from "../../openbao/issuer.ts";
+import type { Credential } from "../../openbao/keys/concealed.ts";
+import { supplyToken } from "../../openbao/keys/tokenProblem.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { UnexpectedReply } from "../../openbao/openBaoStatus.ts";
+import type { Mount } from "../../openbao/passiveEngines.ts";
+import { cleanFolders } from "../../openbao/storageEntries/cleanNames.ts";
+import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames.ts";
+import { openEntries } from "../../openbao/storageEntries/openEntries.ts";
+import { outsideOwnPlaces } from "../../openbao/storageEntries/ownPlaces.ts";
+import { entryProofSentence } from "../../run/comparisonLine.ts";
+import { logProgress, Refused, type StepContext } from "../../run/step.ts";
+import { MESSAGE, type MessageKind } from "../../run/stepEvents.ts";
+import { amount } from "../../text/text.ts";
+import { acceptIds } from "../comparisonVerdict.ts";
+import { writeNames } from "../namesFile.ts";
 
 /** If more entries fail, one id stands for all of them. */
 const MOST_SHOWN_IDS = 10;

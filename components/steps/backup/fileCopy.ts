@@ -4,20 +4,20 @@
 // counts and sizes. It also has the top-level names of the user's own files on the server's volumes.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { ownVolumes } from "../../openbao/config/volumePaths";
-import { readAuditLogs } from "../../openbao/neededFiles";
-import { otherFileLines, type OtherFiles } from "../../run/otherFiles";
-import { COLUMNS } from "../../text/prose";
-import { sharedVolumes } from "../auditVolumes";
-import { readServerState } from "../../server/serverState";
-import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK } from "../../jobs/jobResult";
+import { ownVolumes } from "../../openbao/config/volumePaths.ts";
+import { readAuditLogs } from "../../openbao/neededFiles.ts";
+import { otherFileLines, type OtherFiles } from "../../run/otherFiles.ts";
+import { COLUMNS } from "../../text/prose.ts";
+import { sharedVolumes } from "../auditVolumes.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK } from "../../jobs/jobResult.ts";
 import {
   DAMAGED_FILES_TEXT,
   damagedFilesRemedy,
   LINE_BREAK_IN_NAME,
   UNREADABLE_FILES,
-} from "../../jobs/fileDamage";
-import { runJob } from "../../jobs/nodeJob";
+} from "../../jobs/fileDamage.ts";
+import { runJob } from "../../jobs/nodeJob.ts";
 import {
   verifiedByAct,
   Refused,
@@ -25,11 +25,11 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { fileCopyJob } from "../../jobs/stepJobs";
-import { labelAheadOfValues } from "../../server/activeLabel";
+} from "../../run/step.ts";
+import { fileCopyJob } from "../../jobs/stepJobs.ts";
+import { labelAheadOfValues } from "../../server/activeLabel.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "file-copy": {
       file: "fileCopy";

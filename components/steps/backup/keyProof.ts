@@ -5,11 +5,11 @@
 // holders or auto-unseal, the journal records the unseal method instead, and the trial migration tests the
 // unsealing. A key from the key file is tested in the same way, but is not copied. Every storage entry has
 // been read, and none is damaged.
-import { shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
-import { unsealMethodOf } from "../../openbao/keys/unsealMethod";
-import { keyFingerprint, proveKey, storeDigest, type SealedEntries } from "../../openbao/keys/proveKey";
-import { hasProvenKey, readSealedEntries } from "../../server/unseal/provenKey";
-import { backUpTestedKeys } from "../../server/unseal/keyBackup";
+import { shareNames, type UnsealKey } from "../../openbao/keys/keySecret.ts";
+import { unsealMethodOf } from "../../openbao/keys/unsealMethod.ts";
+import { keyFingerprint, proveKey, storeDigest, type SealedEntries } from "../../openbao/keys/proveKey.ts";
+import { hasProvenKey, readSealedEntries } from "../../server/unseal/provenKey.ts";
+import { backUpTestedKeys } from "../../server/unseal/keyBackup.ts";
 import {
   verifiedByAct,
   Refused,
@@ -17,11 +17,11 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import type { IssuerFiles, OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts";
-import { keyPlace, addRightKey } from "../../openbao/keys/keySource";
-import { factsWhileDown } from "../../server/stoppedServer";
+} from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import type { IssuerFiles, OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts.ts";
+import { keyPlace, addRightKey } from "../../openbao/keys/keySource.ts";
+import { factsWhileDown } from "../../server/stoppedServer.ts";
 
 interface KeyProofFacts extends IssuerFiles, OnNode, ProvenKey, TestedStore {
   largest: number;
@@ -30,7 +30,7 @@ interface KeyProofFacts extends IssuerFiles, OnNode, ProvenKey, TestedStore {
   secretVersion: string;
 }
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "key-proof": { file: "keyProof"; facts: KeyProofFacts };
     "key-proof-cutover": { file: "keyProof"; facts: KeyProofFacts };

@@ -1,26 +1,26 @@
 // Proves in the trial migration that a new pod could lead: it can open every audit log, loads every plugin that works on the
 // running server, and has the files that the mounts name.
 import { posix } from "node:path";
-import { bao, rollback } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { placeOf } from "../../jobs/pathPlace";
-import { TRIAL, TRIAL_SOURCE } from "../../jobs/stepJobs";
-import { helperContainers } from "../../jobs/trialContainers";
-import { deadMounts, workingMounts } from "../../openbao/deadMounts";
-import { Digester } from "../../openbao/inventory/digester";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import type { Credential } from "../../openbao/keys/concealed";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import type { Mount } from "../../openbao/passiveEngines";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import type { StepContext } from "../../run/step";
-import { absentMaker, canWrite, postStartCommand } from "../../server/fileMakers";
-import { missingFileRemedy, MOST_SHOWN_FILES } from "../../server/missingFileRemedy";
-import { TestFailed, type RunningTestPod, type TestPodContent } from "../../server/testServer";
-import type { LeadTest } from "../../server/trialRun";
-import { clean } from "../../text/text";
-import { acceptIds } from "../comparisonVerdict";
-import { pluginType, type Need, type ServerNeeds } from "./serverNeeds";
+import { bao, rollback } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { placeOf } from "../../jobs/pathPlace.ts";
+import { TRIAL, TRIAL_SOURCE } from "../../jobs/stepJobs.ts";
+import { helperContainers } from "../../jobs/trialContainers.ts";
+import { deadMounts, workingMounts } from "../../openbao/deadMounts.ts";
+import { Digester } from "../../openbao/inventory/digester.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import type { Credential } from "../../openbao/keys/concealed.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import type { Mount } from "../../openbao/passiveEngines.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import type { StepContext } from "../../run/step.ts";
+import { absentMaker, canWrite, postStartCommand } from "../../server/fileMakers.ts";
+import { missingFileRemedy, MOST_SHOWN_FILES } from "../../server/missingFileRemedy.ts";
+import { TestFailed, type RunningTestPod, type TestPodContent } from "../../server/testServer.ts";
+import type { LeadTest } from "../../server/trialRun.ts";
+import { clean } from "../../text/text.ts";
+import { acceptIds } from "../comparisonVerdict.ts";
+import { pluginType, type Need, type ServerNeeds } from "./serverNeeds.ts";
 
 const UNCHANGED = "The server keeps running, and nothing was migrated";
 const ALLOW_DOWNLOAD = `If a NetworkPolicy allows its download only to the servers' pods, also allow the pod with the label app=${TRIAL}.`;

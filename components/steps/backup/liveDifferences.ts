@@ -1,18 +1,18 @@
 // Compares a copy of the trial migration with the live server, whose clients keep writing meanwhile.
-import { amount } from "../../text/text";
-import { setConfig } from "../../config/commands";
-import { describeDifferences, differences } from "../../openbao/inventory/compareCopies";
+import { amount } from "../../text/text.ts";
+import { setConfig } from "../../config/commands.ts";
+import { describeDifferences, differences } from "../../openbao/inventory/compareCopies.ts";
 import {
   compareInventory,
   type CompareOptions,
   type Difference,
   shownId,
-} from "../../openbao/inventory/compareInventory";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { isSecret } from "../../openbao/inventory/inventory";
-import type { StepContext } from "../../run/step";
-import { takeInventoryFromPod } from "../inventorySteps";
-import { writeNames } from "../namesFile";
+} from "../../openbao/inventory/compareInventory.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { isSecret } from "../../openbao/inventory/inventory.ts";
+import type { StepContext } from "../../run/step.ts";
+import { takeInventoryFromPod } from "../inventorySteps.ts";
+import { writeNames } from "../namesFile.ts";
 
 /** The journal is one ConfigMap, so its entries have to be small. */
 const MOST_RECORDED_IDS = 100;

@@ -4,15 +4,15 @@
 // After: for each entry of the inventory, the config either names a Job that recreates it or discards it.
 // Each named Job has a suspended copy, reseed-of-NAME, because Kubernetes may delete the original after its
 // TTL.
-import { contentOf, coverage } from "../../openbao/inventory/coverage";
-import { loadInventory } from "../../openbao/inventory/inventoryStore";
-import { keepTemplates } from "./reseedTemplates";
-import { verifiedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step";
-import { readServerState } from "../../server/serverState";
+import { contentOf, coverage } from "../../openbao/inventory/coverage.ts";
+import { loadInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { keepTemplates } from "./reseedTemplates.ts";
+import { verifiedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
 
 type ReseedCheckFacts = { rebuilt: number; discarded: number; uncovered: number };
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "reseed-check-backup": { file: "reseedCheck"; facts: ReseedCheckFacts };
     "reseed-check": { file: "reseedCheck"; facts: ReseedCheckFacts };

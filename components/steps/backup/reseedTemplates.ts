@@ -3,10 +3,10 @@
 // a suspended copy of each Job is created while the old server is still running. Like its original, the copy
 // may contain credentials, and the same users can read it.
 import type { V1CronJob, V1Job, V1JobSpec } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { removeJob, removeOwnJob } from "../../jobs/nodeJob";
-import { Refused, type StepContext } from "../../run/step";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { removeJob, removeOwnJob } from "../../jobs/nodeJob.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { OUR_LABELS } from "../../cluster/fieldOwners.ts";
 
 /** The annotation that records the UID of the Job from which a copy was made. */
 const ORIGINAL = "openbao-raft-migration/original";

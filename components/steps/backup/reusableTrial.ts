@@ -7,14 +7,14 @@
 // - Key holders would have to unseal a new copy twice, so their trial counts at any age.
 // - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
 // - If this program has the key, a trial counts for an hour.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { sourceStorage } from "../../openbao/config/serverConfig";
-import { Digester } from "../../openbao/inventory/digester";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { newestProof } from "../../openbao/keys/unsealMethod";
-import type { Facts, StepContext } from "../../run/step";
-import { serverConfig } from "../../server/renderedConfig";
-import { readStatefulSet } from "../../server/serverPods";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { sourceStorage } from "../../openbao/config/serverConfig.ts";
+import { Digester } from "../../openbao/inventory/digester.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import { newestProof } from "../../openbao/keys/unsealMethod.ts";
+import type { Facts, StepContext } from "../../run/step.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
 
 const TRIALS = ["trial", "trial-cutover"] as const;
 const SAME = ["store", "mounts", "version"] as const;

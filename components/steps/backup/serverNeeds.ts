@@ -1,32 +1,32 @@
 // Collects what the server needs beside its storage entries, and decides which pod the trial migration has to imitate.
 import type { V1Container, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { withoutCopyContainer } from "../../cluster/copyContainer";
-import { serverContainer } from "../../cluster/serverContainer";
-import { placeOf } from "../../jobs/pathPlace";
-import { helperContainers } from "../../jobs/trialContainers";
-import { topLevel, type ServerConfig } from "../../openbao/config/configBlocks";
-import { trialSettings } from "../../openbao/config/loopbackConfig";
-import { downloadsPlugins, missingPaths, ownVolumes } from "../../openbao/config/volumePaths";
-import { shownId } from "../../openbao/inventory/compareInventory";
-import { Digester } from "../../openbao/inventory/digester";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { SERVER_MOUNTS } from "../../openbao/inventory/probeMounts";
+import { withoutCopyContainer } from "../../cluster/copyContainer.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { placeOf } from "../../jobs/pathPlace.ts";
+import { helperContainers } from "../../jobs/trialContainers.ts";
+import { topLevel, type ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { trialSettings } from "../../openbao/config/loopbackConfig.ts";
+import { downloadsPlugins, missingPaths, ownVolumes } from "../../openbao/config/volumePaths.ts";
+import { shownId } from "../../openbao/inventory/compareInventory.ts";
+import { Digester } from "../../openbao/inventory/digester.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import { SERVER_MOUNTS } from "../../openbao/inventory/probeMounts.ts";
 import {
   declaredLogs,
   readAuditLogs,
   readDatabaseNeeds,
   readPlugin,
   type Plugin,
-} from "../../openbao/neededFiles";
-import { listMounts, type Mount } from "../../openbao/passiveEngines";
-import type { StepContext } from "../../run/step";
-import { OWN_FILES_CHECK } from "../../run/stepInput";
-import type { MissingFile } from "../../server/missingFileRemedy";
-import { serverConfig } from "../../server/renderedConfig";
-import { findPod, readStatefulSet } from "../../server/serverPods";
-import { clean } from "../../text/text";
-import { sharedVolumes } from "../auditVolumes";
+} from "../../openbao/neededFiles.ts";
+import { listMounts, type Mount } from "../../openbao/passiveEngines.ts";
+import type { StepContext } from "../../run/step.ts";
+import { OWN_FILES_CHECK } from "../../run/stepInput.ts";
+import type { MissingFile } from "../../server/missingFileRemedy.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { findPod, readStatefulSet } from "../../server/serverPods.ts";
+import { clean } from "../../text/text.ts";
+import { sharedVolumes } from "../auditVolumes.ts";
 
 /** A file that the server needs. */
 export interface Need extends MissingFile {

@@ -1,16 +1,16 @@
 // Examines what clients have written since the last trial migration, if that trial still counts.
-import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { countUnreadable } from "../../openbao/inventory/inventory";
-import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import type { Facts, StepContext } from "../../run/step";
-import { NOTE } from "../../run/stepEvents";
-import { readControl } from "../../server/trialRun";
-import { takeInventoryFromPod } from "../inventorySteps";
-import { explainForbidden } from "./entryProof";
-import { warnOfRestart } from "./liveDifferences";
-import { chooseSample, loadLiveInventory, planReading } from "./trialReading";
-import type { ComparisonFields } from "../../run/stepInput";
+import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { countUnreadable } from "../../openbao/inventory/inventory.ts";
+import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore.ts";
+import type { Facts, StepContext } from "../../run/step.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { readControl } from "../../server/trialRun.ts";
+import { takeInventoryFromPod } from "../inventorySteps.ts";
+import { explainForbidden } from "./entryProof.ts";
+import { warnOfRestart } from "./liveDifferences.ts";
+import { chooseSample, loadLiveInventory, planReading } from "./trialReading.ts";
+import type { ComparisonFields } from "../../run/stepInput.ts";
 
 /**
  * Looks for new entries that would not open on Raft, and adds the digests of the secrets to the inventory, which has only

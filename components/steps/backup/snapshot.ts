@@ -5,12 +5,12 @@
 // that key decrypts the snapshot and has an immutable copy.
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
-import { digestOf, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { raftPeers } from "../../openbao/openBaoStatus";
-import { backUpTestedKeys } from "../../server/unseal/keyBackup";
-import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
-import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
+import { digestOf, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { raftPeers } from "../../openbao/openBaoStatus.ts";
+import { backUpTestedKeys } from "../../server/unseal/keyBackup.ts";
+import { assertProven, readUnsealMethod } from "../../server/unseal/unseal.ts";
+import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import {
   recordedSnapshot,
   verifySnapshotAndKey,
@@ -19,12 +19,12 @@ import {
   snapshotFacts,
   snapshotPath,
   readVerifiedSnapshot,
-} from "../../server/snapshotFile";
-import { isStarted, readServerState } from "../../server/serverState";
-import { kubectl } from "../../config/commands";
-import { keepEarlierBackup } from "../localBackupFile";
+} from "../../server/snapshotFile.ts";
+import { isStarted, readServerState } from "../../server/serverState.ts";
+import { kubectl } from "../../config/commands.ts";
+import { keepEarlierBackup } from "../localBackupFile.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     snapshot: {
       file: "snapshot";

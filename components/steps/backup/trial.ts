@@ -9,12 +9,12 @@
 // load the plugins and open the audit logs (leadProof.ts). The inventory has digests of the secrets that were read
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
 // digests come from a new control instead, or with key holders from the live server (sinceTrial.ts).
-import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
-import { damagedItems, describeDifferences, withoutIssuers } from "../../openbao/inventory/compareCopies";
-import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { countUnreadable, withoutSelfMade } from "../../openbao/inventory/inventory";
-import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
+import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline.ts";
+import { damagedItems, describeDifferences, withoutIssuers } from "../../openbao/inventory/compareCopies.ts";
+import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { countUnreadable, withoutSelfMade } from "../../openbao/inventory/inventory.ts";
+import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore.ts";
 import {
   verifiedByAct,
   Refused,
@@ -23,33 +23,33 @@ import {
   type ContextOf,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { nodeAtStop } from "../../server/serverPods";
-import { runTrialMigration } from "../../server/trialRun";
-import { isStarted, readServerState } from "../../server/serverState";
-import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict";
-import { recordOldIssuers } from "../issuer/recordIssuers";
-import { writeNames } from "../namesFile";
-import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
-import { reusableTrial, setupDigest } from "./reusableTrial";
-import { explainForbidden } from "./entryProof";
-import { LeadProver, needsDigest } from "./leadProof";
-import { readServerNeeds, type ServerNeeds } from "./serverNeeds";
-import { examineSinceTrial } from "./sinceTrial";
-import { inventoryLabel, loadLiveInventory, planReading } from "./trialReading";
-import { amount } from "../../text/text";
-import { rollback } from "../../config/commands";
-import type { EntryProof, OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
-import { tokenProblem } from "../../openbao/keys/tokenProblem";
-import type { TrialTimes } from "../../run/expectedOutage";
-import { NOTE } from "../../run/stepEvents";
-import { differsFromLiveServer, warnOfRestart, writeRestartNames } from "./liveDifferences";
-import { readRelease } from "../../release/releaseReader";
-import { expectedRendering } from "../../release/values/raftTarget";
-import { storeFacts } from "../../run/storeFacts";
-import { planConfigTrial, type ConfigTrial } from "../../server/configTrial";
-import { renderedText, rendersRaft } from "../../server/renderedConfig";
-import type { RaftConfigFields } from "../../run/stepInput";
+} from "../../run/step.ts";
+import { nodeAtStop } from "../../server/serverPods.ts";
+import { runTrialMigration } from "../../server/trialRun.ts";
+import { isStarted, readServerState } from "../../server/serverState.ts";
+import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict.ts";
+import { recordOldIssuers } from "../issuer/recordIssuers.ts";
+import { writeNames } from "../namesFile.ts";
+import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine.ts";
+import { reusableTrial, setupDigest } from "./reusableTrial.ts";
+import { explainForbidden } from "./entryProof.ts";
+import { LeadProver, needsDigest } from "./leadProof.ts";
+import { readServerNeeds, type ServerNeeds } from "./serverNeeds.ts";
+import { examineSinceTrial } from "./sinceTrial.ts";
+import { inventoryLabel, loadLiveInventory, planReading } from "./trialReading.ts";
+import { amount } from "../../text/text.ts";
+import { rollback } from "../../config/commands.ts";
+import type { EntryProof, OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts.ts";
+import { tokenProblem } from "../../openbao/keys/tokenProblem.ts";
+import type { TrialTimes } from "../../run/expectedOutage.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { differsFromLiveServer, warnOfRestart, writeRestartNames } from "./liveDifferences.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import { expectedRendering } from "../../release/values/raftTarget.ts";
+import { storeFacts } from "../../run/storeFacts.ts";
+import { planConfigTrial, type ConfigTrial } from "../../server/configTrial.ts";
+import { renderedText, rendersRaft } from "../../server/renderedConfig.ts";
+import type { RaftConfigFields } from "../../run/stepInput.ts";
 
 interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, TrialTimes {
   entries: number;
@@ -80,7 +80,7 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, T
   reused: boolean;
 }
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     trial: { file: "trial"; facts: TrialFacts };
     "trial-cutover": { file: "trial"; facts: TrialFacts };

@@ -1,19 +1,19 @@
 // Decides what a test server's copy of the running server contains, how it is read, and what it is compared with.
-import { pulumi as pulumiCommand } from "../../config/commands";
-import { NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
-import type { CompareOptions } from "../../openbao/inventory/compareInventory";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { isSecret, takeInventory } from "../../openbao/inventory/inventory";
-import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
-import { windowFor } from "../../openbao/inventory/readWindow";
-import { isLargeStore, sampleOf } from "../../openbao/inventory/sample";
-import { mountsOfCopy } from "../../openbao/passiveEngines";
-import { mountsToUnload } from "../../openbao/storageEntries/cleanNames";
-import { Refused, type StepContext } from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import type { TrialOptions } from "../../server/trialRun";
-import { EntryProver } from "./entryProof";
-import type { ComparisonFields } from "../../run/stepInput";
+import { pulumi as pulumiCommand } from "../../config/commands.ts";
+import { NOT_ON_COPIES } from "../../openbao/inventory/compareCopies.ts";
+import type { CompareOptions } from "../../openbao/inventory/compareInventory.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { isSecret, takeInventory } from "../../openbao/inventory/inventory.ts";
+import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { windowFor } from "../../openbao/inventory/readWindow.ts";
+import { isLargeStore, sampleOf } from "../../openbao/inventory/sample.ts";
+import { mountsOfCopy } from "../../openbao/passiveEngines.ts";
+import { mountsToUnload } from "../../openbao/storageEntries/cleanNames.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import type { TrialOptions } from "../../server/trialRun.ts";
+import { EntryProver } from "./entryProof.ts";
+import type { ComparisonFields } from "../../run/stepInput.ts";
 
 interface Reading {
   readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read" | "open" | "unloaded">;

@@ -3,25 +3,25 @@
 // After: those values are applied, with one replica, and openbao-0 is active with its id. It reads the new config at its
 // next start, in the failover test. It has only been restarted if Kubernetes has replaced its pod because of the new
 // config, or if the other nodes could not have reached it.
-import { replicaValues } from "../../chart/modes";
-import { VALUES } from "../../chart/values";
-import { peerOf } from "../../openbao/openBaoStatus";
-import { applyRelease } from "../../release/applyRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { rememberObjects } from "../../release/edits/objectsBefore";
-import { areValuesAhead } from "../../run/raftSource";
-import { Refused, type Facts, type Observation, type Step } from "../../run/step";
-import { labelActive } from "../../server/activeLabel";
-import { checkFirstPeer } from "../../server/firstPeer";
-import { readServerState } from "../../server/serverState";
-import { losesNodeId, settleNode } from "../../server/soleNode";
-import { protectLeaderMemory } from "../../server/leaderMemory";
-import { proveSuccessors } from "../../server/successor/prove";
-import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
-import { askForRaftValues } from "./awaitRaftValues";
-import { rollback } from "../../config/commands";
+import { replicaValues } from "../../chart/modes.ts";
+import { VALUES } from "../../chart/values.ts";
+import { peerOf } from "../../openbao/openBaoStatus.ts";
+import { applyRelease } from "../../release/applyRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { rememberObjects } from "../../release/edits/objectsBefore.ts";
+import { areValuesAhead } from "../../run/raftSource.ts";
+import { Refused, type Facts, type Observation, type Step } from "../../run/step.ts";
+import { labelActive } from "../../server/activeLabel.ts";
+import { checkFirstPeer } from "../../server/firstPeer.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { losesNodeId, settleNode } from "../../server/soleNode.ts";
+import { protectLeaderMemory } from "../../server/leaderMemory.ts";
+import { proveSuccessors } from "../../server/successor/prove.ts";
+import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard.ts";
+import { askForRaftValues } from "./awaitRaftValues.ts";
+import { rollback } from "../../config/commands.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "raft-values": { file: "applyNodeValues"; facts: Restart & { nodeId: string } };
   }

@@ -1,25 +1,25 @@
 // Applies the Helm values for Raft while the old server is still running, so that the outage does not include
 // the Helm upgrade. The server reads the new config at its next start. Until the data is copied, a
 // placeholder in place of vault.db (the guard) makes every start on Raft fail.
-import { pauseIfLeftResumed } from "../../release/applyRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { rememberObjects } from "../../release/edits/objectsBefore";
-import { keepFileConfig } from "../../release/pause/fileConfig";
-import { mergedChanges } from "../../release/values/mergeValues";
-import { raftLayer } from "../../release/values/raftLayer";
-import { raftTarget } from "../../release/values/raftTarget";
-import { Refused, type StepContext } from "../../run/step";
-import { storeFacts } from "../../run/storeFacts";
-import { labelActive } from "../../server/activeLabel";
-import { rendersRaft } from "../../server/renderedConfig";
-import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
-import { isBlockedByGuard, setGuard } from "../../server/volumeGuard";
-import { convergeRelease } from "../convergeRelease";
-import { refuseLosingEdits } from "../editGuard";
-import { askForRaftValues } from "./awaitRaftValues";
-import { replicaValues } from "../../chart/modes";
-import type { RaftConfigFields } from "../../run/stepInput";
-import { mayReplacePods } from "../../cluster/updateStrategy";
+import { pauseIfLeftResumed } from "../../release/applyRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { rememberObjects } from "../../release/edits/objectsBefore.ts";
+import { keepFileConfig } from "../../release/pause/fileConfig.ts";
+import { mergedChanges } from "../../release/values/mergeValues.ts";
+import { raftLayer } from "../../release/values/raftLayer.ts";
+import { raftTarget } from "../../release/values/raftTarget.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { storeFacts } from "../../run/storeFacts.ts";
+import { labelActive } from "../../server/activeLabel.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { hasNodeId, readServerState, type ServerState } from "../../server/serverState.ts";
+import { isBlockedByGuard, setGuard } from "../../server/volumeGuard.ts";
+import { convergeRelease } from "../convergeRelease.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { askForRaftValues } from "./awaitRaftValues.ts";
+import { replicaValues } from "../../chart/modes.ts";
+import type { RaftConfigFields } from "../../run/stepInput.ts";
+import { mayReplacePods } from "../../cluster/updateStrategy.ts";
 
 /**
  * Has the Helm values for Raft applied, with the settings that the store needs now.

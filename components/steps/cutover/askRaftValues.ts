@@ -4,20 +4,20 @@
 // After: that tool has applied the Helm values for Raft, as the preview showed them. The server is still
 // running, and reads the new config at its next start. Until the data is copied, a placeholder in place of
 // vault.db (the guard) makes every start on Raft fail. Argo CD's automatic sync is paused.
-import { deliveryOf } from "../../release/deliveryOf";
-import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
-import { Refused, type Facts, type Step, type Observation, FORGET_STEPS } from "../../run/step";
-import { labelActive } from "../../server/activeLabel";
-import { setGuard } from "../../server/volumeGuard";
-import { readServerState } from "../../server/serverState";
-import { refuseUnplannedChanges } from "../editGuard";
-import { recordOldObjects } from "./applyRaftValues";
-import { askForRaftValues, describeMissingValues } from "./awaitRaftValues";
-import { withdrawAfter } from "./withdrawRaftValues";
-import { VALUES } from "../../chart/values";
-import { UNLESS_SHARED } from "../../release/deliveryAdvice";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { hasResumed, isPaused } from "../../release/pause/pauseRecord.ts";
+import { Refused, type Facts, type Step, type Observation, FORGET_STEPS } from "../../run/step.ts";
+import { labelActive } from "../../server/activeLabel.ts";
+import { setGuard } from "../../server/volumeGuard.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { refuseUnplannedChanges } from "../editGuard.ts";
+import { recordOldObjects } from "./applyRaftValues.ts";
+import { askForRaftValues, describeMissingValues } from "./awaitRaftValues.ts";
+import { withdrawAfter } from "./withdrawRaftValues.ts";
+import { VALUES } from "../../chart/values.ts";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "ask-raft-values": { file: "askRaftValues"; facts: OnNode & Values & { moved: boolean } };
   }

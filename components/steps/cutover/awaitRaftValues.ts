@@ -1,19 +1,19 @@
 // Shows the Helm values for Raft to a user whose own tool applies the chart, and waits until the live objects have them.
-import { isRenderedFrom } from "../../openbao/config/configValue";
-import { haRaftConfig } from "../../openbao/config/targetValues";
-import { startTimeLimit } from "../../openbao/quota/rateLimited";
-import { rememberObjects } from "../../release/edits/objectsBefore";
-import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
-import type { StepContext } from "../../run/step";
-import { until, keepWaiting } from "../../run/until";
-import { labelActive } from "../../server/activeLabel";
-import { renderedText } from "../../server/renderedConfig";
-import { losesNodeId } from "../../server/soleNode";
-import { hasNodeId, readServerState } from "../../server/serverState";
-import { refuseOverriddenValues } from "../editGuard";
-import { addedObjects } from "../../chart/objects";
-import { VALUES } from "../../chart/values";
-import { liveObject } from "../../release/edits/liveObject";
+import { isRenderedFrom } from "../../openbao/config/configValue.ts";
+import { haRaftConfig } from "../../openbao/config/targetValues.ts";
+import { startTimeLimit } from "../../openbao/quota/rateLimited.ts";
+import { rememberObjects } from "../../release/edits/objectsBefore.ts";
+import { raftValuesToApply, showValues } from "../../release/values/valuesToApply.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until, keepWaiting } from "../../run/until.ts";
+import { labelActive } from "../../server/activeLabel.ts";
+import { renderedText } from "../../server/renderedConfig.ts";
+import { losesNodeId } from "../../server/soleNode.ts";
+import { hasNodeId, readServerState } from "../../server/serverState.ts";
+import { refuseOverriddenValues } from "../editGuard.ts";
+import { addedObjects } from "../../chart/objects.ts";
+import { VALUES } from "../../chart/values.ts";
+import { liveObject } from "../../release/edits/liveObject.ts";
 
 /** How often the waiting step looks for new edits, which the user's apply would undo, too, and for a post-renderer. */
 const REFRESH_SECONDS = 3;

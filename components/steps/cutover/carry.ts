@@ -4,21 +4,21 @@
 // of all entries has shown that it equals the file storage. The copy normally runs in an init container of
 // openbao-0, and may have finished long before this step. Otherwise the step runs it in a Job. If the copy runs out
 // of memory, it runs once more and uses the node's disk.
-import { COPY_CONTAINER, copyStateOf, copyStatusOf } from "../../cluster/copyContainer";
-import { isMap } from "../../cluster/fields";
-import { isEntryOf } from "../../cluster/journal";
-import { remedyOf, withRemedy } from "../../config/remedy";
-import { logDamage } from "../../jobs/fileDamage";
-import type { UnsealKey } from "../../openbao/keys/keySecret";
-import { unsealMethodOf } from "../../openbao/keys/unsealMethod";
-import { isRestartingWithCopy } from "../../server/copyInPod";
-import { provenKey } from "../../server/unseal/provenKey";
-import { ensureUnsealed } from "../../server/unseal/unseal";
-import { waitForFirstAnswer } from "./firstAnswer";
-import { writingIssuers } from "../issuer/writeIssuers";
-import { watchCopy } from "./watchCopy";
-import { otherWriters } from "../../server/otherWriters";
-import { KubeError } from "../../cluster/kubeClient";
+import { COPY_CONTAINER, copyStateOf, copyStatusOf } from "../../cluster/copyContainer.ts";
+import { isMap } from "../../cluster/fields.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { remedyOf, withRemedy } from "../../config/remedy.ts";
+import { logDamage } from "../../jobs/fileDamage.ts";
+import type { UnsealKey } from "../../openbao/keys/keySecret.ts";
+import { unsealMethodOf } from "../../openbao/keys/unsealMethod.ts";
+import { isRestartingWithCopy } from "../../server/copyInPod.ts";
+import { provenKey } from "../../server/unseal/provenKey.ts";
+import { ensureUnsealed } from "../../server/unseal/unseal.ts";
+import { waitForFirstAnswer } from "./firstAnswer.ts";
+import { writingIssuers } from "../issuer/writeIssuers.ts";
+import { watchCopy } from "./watchCopy.ts";
+import { otherWriters } from "../../server/otherWriters.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
 import {
   Refused,
   verifiedByAct,
@@ -26,14 +26,14 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { isBlockedByGuard } from "../../server/volumeGuard";
-import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState";
-import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigrateJob";
-import { kubectl, rollback } from "../../config/commands";
-import { stopServer } from "../../server/podControl";
+} from "../../run/step.ts";
+import { isBlockedByGuard } from "../../server/volumeGuard.ts";
+import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState.ts";
+import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigrateJob.ts";
+import { kubectl, rollback } from "../../config/commands.ts";
+import { stopServer } from "../../server/podControl.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     /**
      * `tables` and `keyrings` count the entries that the Raft store has in addition to those of the file

@@ -4,9 +4,9 @@
 // After: the server differs from the inventory "cutover" only in ways that ordinary client activity explains. In a
 // strict comparison, every item was found in the same or a newer version, and items that only an administrator can
 // change are unchanged.
-import { compareStep } from "../inventorySteps";
+import { compareStep } from "../inventorySteps.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "compare-cutover": { file: "compareCutover"; facts: Comparison };
   }

@@ -3,22 +3,22 @@
 // Before: step pause has paused the deployment tool and the CronJobs, and the old server is still available.
 // After: an inventory of its content is stored under the label "cutover". The migrated store is later
 // compared with it. No login of Kubernetes auth depends on the token of the pod that is about to be replaced.
-import type { AffectedMounts } from "../../openbao/differences/differences";
-import { at } from "../../cluster/fields";
-import { serverContainer } from "../../cluster/serverContainer";
-import { docsPath } from "../../config/commands";
-import { Refused, type Step, type StepContext } from "../../run/step";
-import { REVIEWER_TOKEN_CHECK } from "../../run/stepInput";
+import type { AffectedMounts } from "../../openbao/differences/differences.ts";
+import { at } from "../../cluster/fields.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { docsPath } from "../../config/commands.ts";
+import { Refused, type Step, type StepContext } from "../../run/step.ts";
+import { REVIEWER_TOKEN_CHECK } from "../../run/stepInput.ts";
 import {
   describePodTokens,
   fileSizes,
   mountsWithPodToken,
   removePodTokens,
-} from "../../server/reviewerTokens";
-import { readServerState } from "../../server/serverState";
-import { inventoryStep, type InventoryStep } from "../inventorySteps";
+} from "../../server/reviewerTokens.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { inventoryStep, type InventoryStep } from "../inventorySteps.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "inventory-cutover": { file: "cutoverInventory"; facts: Inventory & { affected: AffectedMounts } };
   }

@@ -4,13 +4,13 @@
 // only a rollback removes the fence file. Step carry or step set-aside has normally written it before the
 // first start on Raft. This step confirms that, and writes the file if an earlier version of this program did
 // the migration.
-import { rollbackState } from "../../run/rollbackState";
-import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
-import { setGuard } from "../../server/volumeGuard";
-import { readServerState } from "../../server/serverState";
-import { kubectl } from "../../config/commands";
+import { rollbackState } from "../../run/rollbackState.ts";
+import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step.ts";
+import { setGuard } from "../../server/volumeGuard.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { kubectl } from "../../config/commands.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "fence-file-storage": { file: "fenceFileStorage"; facts: OnNode & IssuerFiles & { fenced: boolean } };
   }

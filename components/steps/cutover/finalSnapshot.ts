@@ -5,15 +5,15 @@
 // acknowledged write (F23).
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import type { JournalEntry } from "../../cluster/journal";
-import { loopbackConfig } from "../../openbao/config/loopbackConfig";
-import { auditDevices } from "../../openbao/config/serverConfig";
-import { removePartials, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
-import { waitForTestServerPod, unsealTestServer } from "../../server/testServerPod";
-import { migrationEnv } from "../../server/emptyStore";
-import { backUpTestedKeys } from "../../server/unseal/keyBackup";
-import { removeOwnJob, startJob } from "../../jobs/nodeJob";
-import { serverConfig } from "../../server/renderedConfig";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import { loopbackConfig } from "../../openbao/config/loopbackConfig.ts";
+import { auditDevices } from "../../openbao/config/serverConfig.ts";
+import { removePartials, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
+import { waitForTestServerPod, unsealTestServer } from "../../server/testServerPod.ts";
+import { migrationEnv } from "../../server/emptyStore.ts";
+import { backUpTestedKeys } from "../../server/unseal/keyBackup.ts";
+import { removeOwnJob, startJob } from "../../jobs/nodeJob.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
 import {
   verifiedByAct,
   Refused,
@@ -21,19 +21,19 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { nodeAtStop } from "../../server/serverPods";
+} from "../../run/step.ts";
+import { nodeAtStop } from "../../server/serverPods.ts";
 import {
   recordedSnapshot,
   verifySnapshotAndKey,
   refuseUnwritable,
   snapshotFacts,
   snapshotPath,
-} from "../../server/snapshotFile";
-import { finalSnapshotJob } from "../../jobs/stepJobs";
-import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState";
+} from "../../server/snapshotFile.ts";
+import { finalSnapshotJob } from "../../jobs/stepJobs.ts";
+import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "final-snapshot": { file: "finalSnapshot"; facts: Snapshot & Generation };
   }

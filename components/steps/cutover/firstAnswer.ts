@@ -1,6 +1,6 @@
-import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
-import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
 
 const START_SECONDS = 10;
 /** Clients are waiting, so the server is asked more often than usual. */

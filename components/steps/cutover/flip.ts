@@ -3,23 +3,23 @@
 // Raft and is still paused.
 // After: the Helm values for Raft are applied, the StatefulSet has one replica, and its pod template no longer
 // has the init container that copied the data.
-import { hasCopyContainer } from "../../cluster/copyContainer";
-import { removeCopyContainer } from "../../server/copyInPod";
-import { waitForFirstAnswer } from "./firstAnswer";
-import { deliveryOf } from "../../release/deliveryOf";
-import { pauseIfLeftResumed } from "../../release/applyRelease";
-import { convergeRelease } from "../convergeRelease";
-import { repeatMigrateJob, mayHaveServed } from "./repeatMigrateJob";
-import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
-import { wantedReplicas } from "../../release/release";
-import { rendersRaft } from "../../server/renderedConfig";
-import { readStatefulSet } from "../../server/serverPods";
-import { scale } from "../../server/podControl";
-import { replicaValues } from "../../chart/modes";
+import { hasCopyContainer } from "../../cluster/copyContainer.ts";
+import { removeCopyContainer } from "../../server/copyInPod.ts";
+import { waitForFirstAnswer } from "./firstAnswer.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { pauseIfLeftResumed } from "../../release/applyRelease.ts";
+import { convergeRelease } from "../convergeRelease.ts";
+import { repeatMigrateJob, mayHaveServed } from "./repeatMigrateJob.ts";
+import { hasResumed, isPaused } from "../../release/pause/pauseRecord.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { hasNodeId, readServerState, type ServerState } from "../../server/serverState.ts";
+import { wantedReplicas } from "../../release/release.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { scale } from "../../server/podControl.ts";
+import { replicaValues } from "../../chart/modes.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     flip: { file: "flip"; facts: Values };
   }

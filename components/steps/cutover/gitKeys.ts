@@ -4,21 +4,21 @@
 // After: on the configured branch, that file contains the same keys. Only migration method reseed, which creates new
 // keys, writes the file. It also pushes the branch if the config asks for that, because a CI runner's clone
 // may be deleted after the run.
-import { isEntryOf } from "../../cluster/journal";
-import { findKeySecret, readKeySecret, type KeySecretContent } from "../../openbao/keys/keySecret";
-import { keyFingerprint } from "../../openbao/keys/proveKey";
-import { git, isPushed, pushBranch, fetchMissingBranch } from "../../checkout/git";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { findKeySecret, readKeySecret, type KeySecretContent } from "../../openbao/keys/keySecret.ts";
+import { keyFingerprint } from "../../openbao/keys/proveKey.ts";
+import { git, isPushed, pushBranch, fetchMissingBranch } from "../../checkout/git.ts";
 import {
   readSopsKeyFile,
   writeSopsKeyFile,
   type SopsKeyPlace,
   type KeyCopyComparison,
-} from "../../checkout/sopsKeyFile";
-import type { Keys } from "../../checkout/sopsSecret";
-import { recheckStep } from "../../server/emptyStore";
-import { reseedBackupName } from "../../server/unseal/keyBackup";
-import { convertLandRefusal } from "../land/landRefused";
-import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
+} from "../../checkout/sopsKeyFile.ts";
+import type { Keys } from "../../checkout/sopsSecret.ts";
+import { recheckStep } from "../../server/emptyStore.ts";
+import { reseedBackupName } from "../../server/unseal/keyBackup.ts";
+import { convertLandRefusal } from "../land/landRefused.ts";
+import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step.ts";
 
 interface GitKeysFacts {
   copy: string;
@@ -32,7 +32,7 @@ interface GitKeysFacts {
   compared: boolean;
 }
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "git-keys": { file: "gitKeys"; facts: GitKeysFacts };
     "git-keys-land": { file: "gitKeys"; facts: GitKeysFacts };

@@ -3,16 +3,16 @@
 // Before: openbao-0 runs on an empty Raft store. The old store is kept on the same volume.
 // After: the store was initialised once, and the server is unsealed and active. The new keys are in the key
 // Secret and in an immutable copy of it. The old keys are in an immutable Secret of their own.
-import { updateClaim, readClaim } from "../../openbao/initClaim";
-import { initOnce } from "../../openbao/initOnce";
-import { NoKey } from "../../openbao/keys/keySecret";
+import { updateClaim, readClaim } from "../../openbao/initClaim.ts";
+import { initOnce } from "../../openbao/initOnce.ts";
+import { NoKey } from "../../openbao/keys/keySecret.ts";
 import {
   isWaiting,
   backUpKeySecret,
   prepareKeyWriter,
   emptyKeySecret,
-} from "../../openbao/keys/keySecretWriter";
-import { lookUpToken, unexpected } from "../../openbao/openBaoStatus";
+} from "../../openbao/keys/keySecretWriter.ts";
+import { lookUpToken, unexpected } from "../../openbao/openBaoStatus.ts";
 import {
   resetNewStore,
   withInitRefusals,
@@ -22,16 +22,16 @@ import {
   observeEmptyStore,
   startIfStopped,
   removeEmptyStoreRemedy,
-} from "../../server/emptyStore";
-import { reseedBackupName } from "../../server/unseal/keyBackup";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { keyFacts } from "../../server/snapshotFile";
-import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits";
-import { readServerState } from "../../server/serverState";
-import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource";
+} from "../../server/emptyStore.ts";
+import { reseedBackupName } from "../../server/unseal/keyBackup.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { keyFacts } from "../../server/snapshotFile.ts";
+import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey.ts";
+import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     init: { file: "init"; facts: EmptyStore & ProvenKey & { keys: string; oldKeys: string } };
   }

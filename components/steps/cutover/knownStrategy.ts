@@ -1,9 +1,9 @@
-import { VALUES } from "../../chart/values";
-import { hasKnownStrategy, updateStrategyOf } from "../../cluster/updateStrategy";
-import { deliveryOf } from "../../release/deliveryOf";
-import { Refused, type StepContext } from "../../run/step";
-import { readStatefulSet } from "../../server/serverPods";
-import { clean } from "../../text/text";
+import { VALUES } from "../../chart/values.ts";
+import { hasKnownStrategy, updateStrategyOf } from "../../cluster/updateStrategy.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { clean } from "../../text/text.ts";
 
 /**
  * Step stop acts differently if the Helm values for Raft replace the server's pod, so it has to know whether they do.

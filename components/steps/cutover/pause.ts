@@ -4,23 +4,23 @@
 // After: the release and the namespace's CronJobs are paused and idle, and the old Helm values are recorded.
 // Annotations mark what this program has paused. With Flux, the Kustomization that owns the HelmRelease is
 // suspended too, its parents do not reconcile it, and remediation is off during the pause.
-import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pause/pauseRecord";
-import { deliveryOf } from "../../release/deliveryOf";
-import { refuseObstacle } from "../../release/applyRelease";
-import { isPastStop } from "../../server/stoppedServer";
-import { allPaused, pauseAll, waitUntilIdle } from "../../release/pause/pausing";
-import { ALREADY_MIGRATED } from "../../run/rollbackState";
-import type { Step, Observation } from "../../run/step";
-import { hasValuesRecord } from "../../release/values/originalValues";
-import { readServerState } from "../../server/serverState";
-import { proveSoleSuccessor } from "../../server/successor/prove";
-import { proveFollowers } from "../../server/successor/proveFollowers";
-import { wantsRaft } from "../../release/release";
-import { labelAheadOfValues } from "../../server/activeLabel";
-import { refuseLosingEdits } from "../editGuard";
-import { refuseUnknownStrategy } from "./knownStrategy";
+import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pause/pauseRecord.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { refuseObstacle } from "../../release/applyRelease.ts";
+import { isPastStop } from "../../server/stoppedServer.ts";
+import { allPaused, pauseAll, waitUntilIdle } from "../../release/pause/pausing.ts";
+import { ALREADY_MIGRATED } from "../../run/rollbackState.ts";
+import type { Step, Observation } from "../../run/step.ts";
+import { hasValuesRecord } from "../../release/values/originalValues.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { proveSoleSuccessor } from "../../server/successor/prove.ts";
+import { proveFollowers } from "../../server/successor/proveFollowers.ts";
+import { wantsRaft } from "../../release/release.ts";
+import { labelAheadOfValues } from "../../server/activeLabel.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { refuseUnknownStrategy } from "./knownStrategy.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     pause: { file: "pause"; facts: Pause & { suspended: boolean } };
   }

@@ -2,33 +2,33 @@
 // Before: openbao-0 is the only Raft node, and is active. The release is paused, and has its own Helm values.
 // After: OpenBao has accepted the new config in a test pod. The node's id is on its volume, unless it
 // follows from the pod's name. The pod has the label of the active server. The server has kept running.
-import { isEntryOf } from "../../cluster/journal";
-import { restartsWithConfig } from "../../cluster/restartMarkers";
-import { unreachableClusterAddress } from "../../openbao/config/clusterAddress";
-import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
-import { runJob } from "../../jobs/nodeJob";
-import { nodeIdJob } from "../../jobs/stepJobs";
-import { field, type ServerConfig } from "../../openbao/config/configBlocks";
-import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage";
-import { outdatedPods } from "../../server/outdatedPods";
-import { storageBlock } from "../../openbao/config/serverConfig";
-import { peerOf } from "../../openbao/openBaoStatus";
-import { deliveryOf } from "../../release/deliveryOf";
-import { hasValuesRecord } from "../../release/values/originalValues";
-import { expectedRendering } from "../../release/values/raftTarget";
-import { areValuesAhead } from "../../run/raftSource";
-import { VOLUME_FULL } from "../../run/setAside";
-import { verifiedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { storeFacts } from "../../run/storeFacts";
-import { labelActive } from "../../server/activeLabel";
-import { planConfigTrial } from "../../server/configTrial";
-import { checkFirstPeer } from "../../server/firstPeer";
-import { renderedText, serverConfig } from "../../server/renderedConfig";
-import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
-import { storeFolderEnv } from "../../server/storeFolder";
-import { runConfigTrial } from "../../server/testServer";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { restartsWithConfig } from "../../cluster/restartMarkers.ts";
+import { unreachableClusterAddress } from "../../openbao/config/clusterAddress.ts";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
+import { runJob } from "../../jobs/nodeJob.ts";
+import { nodeIdJob } from "../../jobs/stepJobs.ts";
+import { field, type ServerConfig } from "../../openbao/config/configBlocks.ts";
+import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage.ts";
+import { outdatedPods } from "../../server/outdatedPods.ts";
+import { storageBlock } from "../../openbao/config/serverConfig.ts";
+import { peerOf } from "../../openbao/openBaoStatus.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { hasValuesRecord } from "../../release/values/originalValues.ts";
+import { expectedRendering } from "../../release/values/raftTarget.ts";
+import { areValuesAhead } from "../../run/raftSource.ts";
+import { VOLUME_FULL } from "../../run/setAside.ts";
+import { verifiedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step.ts";
+import { storeFacts } from "../../run/storeFacts.ts";
+import { labelActive } from "../../server/activeLabel.ts";
+import { planConfigTrial } from "../../server/configTrial.ts";
+import { checkFirstPeer } from "../../server/firstPeer.ts";
+import { renderedText, serverConfig } from "../../server/renderedConfig.ts";
+import { hasNodeId, readServerState, type ServerState } from "../../server/serverState.ts";
+import { storeFolderEnv } from "../../server/storeFolder.ts";
+import { runConfigTrial } from "../../server/testServer.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "prepare-node": {
       file: "prepareNode";

@@ -2,23 +2,23 @@
 // the old server is still available, because a problem that is found after that server has stopped would
 // extend the outage until somebody fixes it.
 import { resolve } from "node:path";
-import { sourceStorage, httpReadTimeout } from "../../openbao/config/serverConfig";
-import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
-import { provenKey } from "../../server/unseal/provenKey";
-import { removeOwnJob, runJob } from "../../jobs/nodeJob";
-import { serverConfig } from "../../server/renderedConfig";
-import { Refused, type StepContext } from "../../run/step";
+import { sourceStorage, httpReadTimeout } from "../../openbao/config/serverConfig.ts";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
+import { provenKey } from "../../server/unseal/provenKey.ts";
+import { removeOwnJob, runJob } from "../../jobs/nodeJob.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
 import {
   recordedSnapshot,
   verifySnapshotAndKey,
   refuseUnwritable,
   snapshotPath,
-} from "../../server/snapshotFile";
-import { oldRaftAsideJob } from "../../jobs/stepJobs";
-import { kubectl, setConfig } from "../../config/commands";
-import { readStatefulSet } from "../../server/serverPods";
-import { refuseLosingEdits } from "../editGuard";
-import { configMapName } from "../../chart/objects";
+} from "../../server/snapshotFile.ts";
+import { oldRaftAsideJob } from "../../jobs/stepJobs.ts";
+import { kubectl, setConfig } from "../../config/commands.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { configMapName } from "../../chart/objects.ts";
 
 /**
  * The safety factor for estimating a snapshot's upload time from its download time. The upload may be slower,

@@ -1,10 +1,10 @@
 // Repeats the copy to Raft if the old server has run again. Between the copy (step carry) and the first start
 // on Raft, somebody may start the old server by hand to end the outage. What clients write then is only in
 // the file storage, and would be missing on Raft (F68).
-import type { StepContext } from "../../run/step";
-import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob";
-import { type ServerState } from "../../server/serverState";
-import { stopServer } from "../../server/podControl";
+import type { StepContext } from "../../run/step.ts";
+import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob.ts";
+import type { ServerState } from "../../server/serverState.ts";
+import { stopServer } from "../../server/podControl.ts";
 
 /**
  * Returns true if a server may have run on the file storage since step carry copied it to Raft. Call this

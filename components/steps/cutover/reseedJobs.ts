@@ -3,15 +3,15 @@
 // Before: the new store is initialised, unsealed and active, and its keys are in the key Secret.
 // After: each Job that the config names has completed once on the new store, in the order of the config.
 import type { V1Job, V1Pod } from "@kubernetes/client-node";
-import { isEntryOf } from "../../cluster/journal";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { RESEED_JOB_PREFIX } from "../../jobs/leftJobs";
-import { hasEnded, removeJob, removeOwnJob, waitForJobEnd, hasCondition } from "../../jobs/nodeJob";
-import { describeLastState } from "../../cluster/kubeClient";
-import { podsPath } from "../../cluster/paths";
-import { explainPendingJob, PodNotStarted, podSelector } from "../../jobs/start/podStart";
-import { until } from "../../run/until";
-import { jobsPath, removeTemplates, readTemplate, type ReseedJob } from "../backup/reseedTemplates";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { RESEED_JOB_PREFIX } from "../../jobs/leftJobs.ts";
+import { hasEnded, removeJob, removeOwnJob, waitForJobEnd, hasCondition } from "../../jobs/nodeJob.ts";
+import { describeLastState } from "../../cluster/kubeClient.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { explainPendingJob, PodNotStarted, podSelector } from "../../jobs/start/podStart.ts";
+import { until } from "../../run/until.ts";
+import { jobsPath, removeTemplates, readTemplate, type ReseedJob } from "../backup/reseedTemplates.ts";
 import {
   logProgress,
   Refused,
@@ -19,13 +19,13 @@ import {
   type StepContext,
   type Facts,
   type Observation,
-} from "../../run/step";
-import { waitForSealStatus } from "../../server/serverWaits";
-import { readServerState } from "../../server/serverState";
-import { kubectl } from "../../config/commands";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
+} from "../../run/step.ts";
+import { waitForSealStatus } from "../../server/serverWaits.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { kubectl } from "../../config/commands.ts";
+import { OUR_LABELS } from "../../cluster/fieldOwners.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "reseed-jobs": {
       file: "reseedJobs";

@@ -2,9 +2,9 @@
 // started empty (migration method reseed).
 // Before: the user's Jobs have filled the new store.
 // After: an inventory is stored under the label "reseeded". Stage verify compares the content with it.
-import { inventoryStep } from "../inventorySteps";
+import { inventoryStep } from "../inventorySteps.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "inventory-reseeded": { file: "reseededInventory"; facts: Inventory };
   }

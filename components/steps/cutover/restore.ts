@@ -6,12 +6,12 @@
 // The key Secret was only read. The temporary keys existed only in the memory of the step's process, and are
 // no longer valid (H1).
 import { existsSync } from "node:fs";
-import { isEntryOf } from "../../cluster/journal";
-import { CLAIM_NAME, updateClaim, readClaim, type InitClaim } from "../../openbao/initClaim";
-import { initOnce } from "../../openbao/initOnce";
-import { findKeySecret, resourceVersionOf } from "../../openbao/keys/keySecret";
-import { sealStatusIfUp, unseal as giveKey } from "../../openbao/openBaoStatus";
-import { forceSnapshot } from "../../openbao/snapshot/snapshotTransfer";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { CLAIM_NAME, updateClaim, readClaim, type InitClaim } from "../../openbao/initClaim.ts";
+import { initOnce } from "../../openbao/initOnce.ts";
+import { findKeySecret, resourceVersionOf } from "../../openbao/keys/keySecret.ts";
+import { sealStatusIfUp, unseal as giveKey } from "../../openbao/openBaoStatus.ts";
+import { forceSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
 import {
   resetNewStore,
   withInitRefusals,
@@ -21,25 +21,25 @@ import {
   observeEmptyStore,
   startIfStopped,
   removeEmptyStoreRemedy,
-} from "../../server/emptyStore";
-import { keysChangedRefusal, withStoredKey } from "../../server/unseal/keyBackup";
-import { provenKey } from "../../server/unseal/provenKey";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { verifySnapshotAndKey } from "../../server/snapshotFile";
-import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits";
-import { readServerState } from "../../server/serverState";
-import { untilServer } from "../../server/crashLog";
-import { snapshotAgain } from "./finalSnapshot";
-import { kubectl, setConfig } from "../../config/commands";
-import { adviseOnTimeout } from "../../run/until";
-import type { Remedy } from "../../config/remedy";
-import type { Credential } from "../../openbao/keys/concealed";
-import { throwIfStopped } from "../../access/underLease";
-import { stopServer } from "../../server/podControl";
-import { configMapName } from "../../chart/objects";
+} from "../../server/emptyStore.ts";
+import { keysChangedRefusal, withStoredKey } from "../../server/unseal/keyBackup.ts";
+import { provenKey } from "../../server/unseal/provenKey.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { verifySnapshotAndKey } from "../../server/snapshotFile.ts";
+import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey.ts";
+import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { untilServer } from "../../server/crashLog.ts";
+import { snapshotAgain } from "./finalSnapshot.ts";
+import { kubectl, setConfig } from "../../config/commands.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import type { Credential } from "../../openbao/keys/concealed.ts";
+import { throwIfStopped } from "../../access/underLease.ts";
+import { stopServer } from "../../server/podControl.ts";
+import { configMapName } from "../../chart/objects.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     restore: {
       file: "restore";

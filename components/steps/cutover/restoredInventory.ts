@@ -3,9 +3,9 @@
 // Before: openbao-0 is available with the content of that snapshot.
 // After: an inventory is stored under the label "restored". Stage verify compares the content with it,
 // because no inventory could be taken of the old server.
-import { inventoryStep } from "../inventorySteps";
+import { inventoryStep } from "../inventorySteps.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "inventory-restored": { file: "restoredInventory"; facts: Inventory };
   }

@@ -3,16 +3,16 @@
 // After: openbao-0 runs the new revision on Raft. It is initialised, unless the migration method starts with an
 // empty store. Kubernetes would not do this by itself: updateStrategy OnDelete does not replace an old pod,
 // and a changed ConfigMap does not restart it (I4, I40).
-import { hasCopyContainer, revisionOf, withoutCopyContainer } from "../../cluster/copyContainer";
-import { isEntryOf } from "../../cluster/journal";
-import { repeatMigrateJob } from "./repeatMigrateJob";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { waitForSealStatus, waitForPod } from "../../server/serverWaits";
-import { readServerState, type ServerState } from "../../server/serverState";
-import { kubectl } from "../../config/commands";
-import { endBackOff, replacePod, scale } from "../../server/podControl";
+import { hasCopyContainer, revisionOf, withoutCopyContainer } from "../../cluster/copyContainer.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { repeatMigrateJob } from "./repeatMigrateJob.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { waitForSealStatus, waitForPod } from "../../server/serverWaits.ts";
+import { readServerState, type ServerState } from "../../server/serverState.ts";
+import { kubectl } from "../../config/commands.ts";
+import { endBackOff, replacePod, scale } from "../../server/podControl.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     roll: {
       file: "roll";

@@ -1,5 +1,5 @@
 // Builds and runs the Job of step carry, which copies the file storage to Raft, and turns its exit codes into refusals.
-import { largestFile, maxEntryBytes } from "../../run/entrySize";
+import { largestFile, maxEntryBytes } from "../../run/entrySize.ts";
 import {
   INACCESSIBLE_FOLDER,
   MISSING_TOOL,
@@ -8,18 +8,18 @@ import {
   type JobRefusals,
   type JobResult,
   MIGRATION_LOCK,
-} from "../../jobs/jobResult";
-import { commandLine, docsPath, own, rollback, type Place } from "../../config/commands";
-import { DAMAGED_FILES_TEXT, logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
-import { runJob, type NodeJob } from "../../jobs/nodeJob";
-import { tryWhileStopped } from "../backup/trial";
-import { Refused, type StepContext } from "../../run/step";
-import { nodeAtStop } from "../../server/serverPods";
-import { migrateConfigs } from "../../jobs/migrateConfigs";
-import { carryJob, fitsMemory } from "../../jobs/stepJobs";
-import { AGAIN_ON_DISK } from "../../server/outOfMemory";
-import { readServerState } from "../../server/serverState";
-import { removeCopyContainer } from "../../server/copyInPod";
+} from "../../jobs/jobResult.ts";
+import { commandLine, docsPath, own, rollback, type Place } from "../../config/commands.ts";
+import { DAMAGED_FILES_TEXT, logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage.ts";
+import { runJob, type NodeJob } from "../../jobs/nodeJob.ts";
+import { tryWhileStopped } from "../backup/trial.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { nodeAtStop } from "../../server/serverPods.ts";
+import { migrateConfigs } from "../../jobs/migrateConfigs.ts";
+import { carryJob, fitsMemory } from "../../jobs/stepJobs.ts";
+import { AGAIN_ON_DISK } from "../../server/outOfMemory.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { removeCopyContainer } from "../../server/copyInPod.ts";
 
 /**
  * The Job's exit code if the mount tables differ from the tables that were repaired earlier, in the trial

@@ -2,20 +2,20 @@
 // Before: no server pod exists. The final snapshot is taken, if the migration method needs one.
 // After: there is no Raft store at the root of the volume. An old Raft store is kept intact in another folder
 // of the volume, and its keys have a copy. The data of a file storage is not touched.
-import { migrationEnv, foreignMarkerMessage } from "../../server/emptyStore";
-import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
-import { backUpKeys, backUpTestedKeys } from "../../server/unseal/keyBackup";
-import { provenKey } from "../../server/unseal/provenKey";
-import { runJob } from "../../jobs/nodeJob";
-import { rendersRaft } from "../../server/renderedConfig";
-import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
-import { SERVER_RUNS } from "../../run/setAside";
-import { nodeAtStop } from "../../server/serverPods";
-import { oldRaftAsideJob } from "../../jobs/stepJobs";
-import { isStarted, readServerState, stopServerRemedy } from "../../server/serverState";
-import { needsFinalSnapshot, snapshotAgain } from "./finalSnapshot";
+import { migrationEnv, foreignMarkerMessage } from "../../server/emptyStore.ts";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
+import { backUpKeys, backUpTestedKeys } from "../../server/unseal/keyBackup.ts";
+import { provenKey } from "../../server/unseal/provenKey.ts";
+import { runJob } from "../../jobs/nodeJob.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step.ts";
+import { SERVER_RUNS } from "../../run/setAside.ts";
+import { nodeAtStop } from "../../server/serverPods.ts";
+import { oldRaftAsideJob } from "../../jobs/stepJobs.ts";
+import { isStarted, readServerState, stopServerRemedy } from "../../server/serverState.ts";
+import { needsFinalSnapshot, snapshotAgain } from "./finalSnapshot.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "set-aside": {
       file: "setAside";

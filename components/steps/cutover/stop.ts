@@ -6,25 +6,25 @@
 // every start on Raft fail until the data is copied. The next pod copies the data in an init container, and then
 // starts on Raft by itself. If the pod cannot have that container, and with the other migration methods, the
 // StatefulSet is scaled to 0 instead.
-import { copyStateOf } from "../../cluster/copyContainer";
-import { renewLogin } from "../../run/renewLogin";
-import { adviseOnTimeout } from "../../run/until";
-import { addCopyContainer, isRestartingWithCopy, removeCopyContainer } from "../../server/copyInPod";
-import { assertProven } from "../../server/unseal/unseal";
-import { hasProvenKey } from "../../server/unseal/provenKey";
-import { proveSoleSuccessor } from "../../server/successor/prove";
-import { otherWriters } from "../../server/otherWriters";
-import { isLeftResumed, refuseObstacle } from "../../release/applyRelease";
-import { isPaused, pauseBroken } from "../../release/pause/pauseRecord";
-import { outageSteps, preStopSteps } from "../../run/plan";
-import { repeatStep } from "../runStep";
-import { lostNodeRemedy, serverPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
-import { applyRaftValues, isGoingDown } from "./applyRaftValues";
-import { withdrawAfter } from "./withdrawRaftValues";
-import { failureTexts, migrateJob } from "./runMigrateJob";
-import { refuseUnsuitableConfig } from "./suitableConfig";
-import { refuseUntriedConfig } from "./triedConfig";
-import { refuseUnready } from "./readyToStop";
+import { copyStateOf } from "../../cluster/copyContainer.ts";
+import { renewLogin } from "../../run/renewLogin.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { addCopyContainer, isRestartingWithCopy, removeCopyContainer } from "../../server/copyInPod.ts";
+import { assertProven } from "../../server/unseal/unseal.ts";
+import { hasProvenKey } from "../../server/unseal/provenKey.ts";
+import { proveSoleSuccessor } from "../../server/successor/prove.ts";
+import { otherWriters } from "../../server/otherWriters.ts";
+import { isLeftResumed, refuseObstacle } from "../../release/applyRelease.ts";
+import { isPaused, pauseBroken } from "../../release/pause/pauseRecord.ts";
+import { outageSteps, preStopSteps } from "../../run/plan.ts";
+import { repeatStep } from "../runStep.ts";
+import { lostNodeRemedy, serverPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods.ts";
+import { applyRaftValues, isGoingDown } from "./applyRaftValues.ts";
+import { withdrawAfter } from "./withdrawRaftValues.ts";
+import { failureTexts, migrateJob } from "./runMigrateJob.ts";
+import { refuseUnsuitableConfig } from "./suitableConfig.ts";
+import { refuseUntriedConfig } from "./triedConfig.ts";
+import { refuseUnready } from "./readyToStop.ts";
 import {
   type AnyContext,
   type Step,
@@ -32,26 +32,26 @@ import {
   type Facts,
   type Observation,
   FORGET_STEPS,
-} from "../../run/step";
-import { recordedDone } from "../../server/snapshotFile";
-import { isBlockedByGuard } from "../../server/volumeGuard";
-import { rendersRaft } from "../../server/renderedConfig";
-import { holdVolumes } from "../../server/volumeHolder";
-import { readServerState, type ServerState } from "../../server/serverState";
-import { refuseOverriddenValues, refuseUnplannedChanges } from "../editGuard";
-import { recordOldIssuers } from "../issuer/recordIssuers";
-import { throwIfStopped } from "../../access/underLease";
-import { loadStep } from "../loadStep";
-import { announceOutage, outlastLostConnection, type OutageDriver } from "../../run/outageNotice";
-import { keyPlace } from "../../openbao/keys/keySource";
-import { refuseUnwatchedOutage } from "../../run/unwatched";
-import { stepTitle } from "../../run/stepTitles";
-import { replacePod, stopAllServers, stopPods } from "../../server/podControl";
-import type { NextPodFields, RaftConfigFields } from "../../run/stepInput";
-import { mayReplacePods } from "../../cluster/updateStrategy";
-import { refuseUnknownStrategy } from "./knownStrategy";
+} from "../../run/step.ts";
+import { recordedDone } from "../../server/snapshotFile.ts";
+import { isBlockedByGuard } from "../../server/volumeGuard.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { holdVolumes } from "../../server/volumeHolder.ts";
+import { readServerState, type ServerState } from "../../server/serverState.ts";
+import { refuseOverriddenValues, refuseUnplannedChanges } from "../editGuard.ts";
+import { recordOldIssuers } from "../issuer/recordIssuers.ts";
+import { throwIfStopped } from "../../access/underLease.ts";
+import { loadStep } from "../loadStep.ts";
+import { announceOutage, outlastLostConnection, type OutageDriver } from "../../run/outageNotice.ts";
+import { keyPlace } from "../../openbao/keys/keySource.ts";
+import { refuseUnwatchedOutage } from "../../run/unwatched.ts";
+import { stepTitle } from "../../run/stepTitles.ts";
+import { replacePod, stopAllServers, stopPods } from "../../server/podControl.ts";
+import type { NextPodFields, RaftConfigFields } from "../../run/stepInput.ts";
+import { mayReplacePods } from "../../cluster/updateStrategy.ts";
+import { refuseUnknownStrategy } from "./knownStrategy.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     stop: {
       file: "stop";

@@ -1,10 +1,10 @@
 // Proves that the config that the chart has rendered for Raft suits the store as it is now.
-import { cacheSetting, DISABLE_CACHE_LINE } from "../../openbao/config/cacheSetting";
-import { deployedOptions } from "../../openbao/config/deployedOptions";
-import { DEFAULT_MAX_ENTRY_BYTES, entryBytes } from "../../run/entrySize";
-import { Refused, type StepContext } from "../../run/step";
-import { storeFacts } from "../../run/storeFacts";
-import { serverConfig } from "../../server/renderedConfig";
+import { cacheSetting, DISABLE_CACHE_LINE } from "../../openbao/config/cacheSetting.ts";
+import { deployedOptions } from "../../openbao/config/deployedOptions.ts";
+import { DEFAULT_MAX_ENTRY_BYTES, entryBytes } from "../../run/entrySize.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { storeFacts } from "../../run/storeFacts.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
 
 const NEXT_RUN = "The next run of this stage puts that setting into the Helm values.";
 

@@ -3,16 +3,16 @@
 // After: openbao-0 is unsealed and active, and the Services route to it. Its cluster id is the same as before
 // the migration, unless a new, empty store was initialised (migration method reseed). Raft knows it by the pod's
 // own address. Without a valid token, that address is checked later, together with the content.
-import { ensureUnsealed } from "../../server/unseal/unseal";
-import { Refused, type Step, type Facts, type Observation, type StepContext } from "../../run/step";
-import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits";
-import { readServerState } from "../../server/serverState";
-import { tokenProblem } from "../../openbao/keys/tokenProblem";
-import { writingIssuers } from "../issuer/writeIssuers";
-import { checkFirstPeer } from "../../server/firstPeer";
-import { waitForServices } from "../../server/endpoints";
+import { ensureUnsealed } from "../../server/unseal/unseal.ts";
+import { Refused, type Step, type Facts, type Observation, type StepContext } from "../../run/step.ts";
+import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { tokenProblem } from "../../openbao/keys/tokenProblem.ts";
+import { writingIssuers } from "../issuer/writeIssuers.ts";
+import { checkFirstPeer } from "../../server/firstPeer.ts";
+import { waitForServices } from "../../server/endpoints.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "unseal-0": {
       file: "unseal";

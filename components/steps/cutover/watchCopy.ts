@@ -1,13 +1,13 @@
 // Watches the init container that copies the data to Raft. Nothing here changes the cluster, so the copy and the
 // server's start do not depend on it.
-import { COPY_CONTAINER, copyStateOf, copyStatusOf } from "../../cluster/copyContainer";
-import { KubeError } from "../../cluster/kubeClient";
-import { podsPath } from "../../cluster/paths";
-import { parseFacts, ranOutOfMemory, showProgress, type JobResult } from "../../jobs/jobResult";
-import { logProgress, type StepContext } from "../../run/step";
-import { adviseOnTimeout } from "../../run/until";
-import { withServerLog } from "../../server/crashLog";
-import { lostNodeRemedy, type ServerPod } from "../../server/serverPods";
+import { COPY_CONTAINER, copyStateOf, copyStatusOf } from "../../cluster/copyContainer.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { parseFacts, ranOutOfMemory, showProgress, type JobResult } from "../../jobs/jobResult.ts";
+import { logProgress, type StepContext } from "../../run/step.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { withServerLog } from "../../server/crashLog.ts";
+import { lostNodeRemedy, type ServerPod } from "../../server/serverPods.ts";
 
 /** How long the StatefulSet may take to create the pod. Its controller may be subject to stricter admission rules than the user. */
 const CREATE_SECONDS = 30;

@@ -1,23 +1,23 @@
 // Takes the Helm values for Raft back if the cutover ends before it has stopped the old server. With those values and
 // without its data on Raft, that server would stay down after its next restart.
-import { isEntryOf } from "../../cluster/journal";
-import { LeaseHeld } from "../../cluster/lease";
-import { own } from "../../config/commands";
-import { remedyOf, withRemedy, type RemedyPart } from "../../config/remedy";
-import { isLeftResumed } from "../../release/applyRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { restoreFileConfig } from "../../release/pause/fileConfig";
-import { isPaused } from "../../release/pause/pauseRecord";
-import { whilePaused } from "../../release/pause/pauseWatch";
-import { Refused, type StepContext } from "../../run/step";
-import { removeCopyContainer } from "../../server/copyInPod";
-import { endBackOff } from "../../server/podControl";
-import { rendersRaft } from "../../server/renderedConfig";
-import { hasNodeId, readServerState } from "../../server/serverState";
-import { convergeRelease } from "../convergeRelease";
-import { isGoingDown } from "./applyRaftValues";
-import { readLiveServer } from "../../release/fileStorage/liveServer";
-import { askForPins } from "../../release/fileStorage/askForPins";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { LeaseHeld } from "../../cluster/lease.ts";
+import { own } from "../../config/commands.ts";
+import { remedyOf, withRemedy, type RemedyPart } from "../../config/remedy.ts";
+import { isLeftResumed } from "../../release/applyRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { restoreFileConfig } from "../../release/pause/fileConfig.ts";
+import { isPaused } from "../../release/pause/pauseRecord.ts";
+import { whilePaused } from "../../release/pause/pauseWatch.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { removeCopyContainer } from "../../server/copyInPod.ts";
+import { endBackOff } from "../../server/podControl.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { hasNodeId, readServerState } from "../../server/serverState.ts";
+import { convergeRelease } from "../convergeRelease.ts";
+import { isGoingDown } from "./applyRaftValues.ts";
+import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
+import { askForPins } from "../../release/fileStorage/askForPins.ts";
 
 const REVERT_VALUES =
   "Your deployment tool still has the Helm values for Raft. Revert them there, and apply them again when the next run asks for them. With Argo CD, sync by hand, because the automatic sync is off.";

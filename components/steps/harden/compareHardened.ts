@@ -1,11 +1,11 @@
 // Before: each node has been restarted and unsealed with the new unseal method.
 // After: the server differs from the inventory "harden" only in ways that ordinary client activity explains. In a
 // strict comparison, every item still exists, unchanged or in a newer version.
-import { CHECK_POLICY } from "../../openbao/keys/shareCheck";
-import { compareStep } from "../inventorySteps";
-import { HARDEN } from "./hardenInventory";
+import { CHECK_POLICY } from "../../openbao/keys/shareCheck.ts";
+import { compareStep } from "../inventorySteps.ts";
+import { HARDEN } from "./hardenInventory.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "compare-hardened": { file: "compareHardened"; facts: Comparison };
   }

@@ -1,13 +1,13 @@
 // Before: the migration is permanent (stage land), and clients may have written data since.
 // After: an inventory of the content is stored. It is compared with the content after the unseal method has
 // changed.
-import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
-import { readServerState, podNames } from "../../server/serverState";
-import { takeInventoryFromLeader } from "../inventorySteps";
-import { repeatStep } from "../runStep";
+import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
+import { takeInventoryFromLeader } from "../inventorySteps.ts";
+import { repeatStep } from "../runStep.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "inventory-harden": { file: "hardenInventory"; facts: Inventory };
   }

@@ -3,26 +3,26 @@
 // reached when enough key holders have entered their new shares. Until then only the old key unseals the
 // servers, and an interrupted run leaves nothing to repair.
 import { resolve } from "node:path";
-import { isEntryOf } from "../../cluster/journal";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { sealStatus } from "../../openbao/openBaoStatus";
-import { readPgpKeys, type PgpKey } from "../../openbao/keys/pgpKeys";
-import { pendingRotation, rotateKey, verificationOf, type Verification } from "../../openbao/keys/rotation";
-import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareCheck";
-import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { untilServer } from "../../server/crashLog";
-import { keyHolderRequest } from "../../server/unseal/keyHolders";
-import { leaderPod, requireLeader } from "../../server/leader";
-import { renewInventory } from "./hardenInventory";
-import { readShareFile, writeShares } from "./shareFile";
-import { readStoredRootToken } from "./storedToken";
-import { podUids, findPod } from "../../server/serverPods";
-import { adviseOnTimeout } from "../../run/until";
-import { formatShareCount } from "../../run/stepEvents";
-import type { Concealed, Credential } from "../../openbao/keys/concealed";
-import { addRightKey } from "../../openbao/keys/keySource";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { sealStatus } from "../../openbao/openBaoStatus.ts";
+import { readPgpKeys, type PgpKey } from "../../openbao/keys/pgpKeys.ts";
+import { pendingRotation, rotateKey, verificationOf, type Verification } from "../../openbao/keys/rotation.ts";
+import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareCheck.ts";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
+import { untilServer } from "../../server/crashLog.ts";
+import { keyHolderRequest } from "../../server/unseal/keyHolders.ts";
+import { leaderPod, requireLeader } from "../../server/leader.ts";
+import { renewInventory } from "./hardenInventory.ts";
+import { readShareFile, writeShares } from "./shareFile.ts";
+import { readStoredRootToken } from "./storedToken.ts";
+import { podUids, findPod } from "../../server/serverPods.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { formatShareCount } from "../../run/stepEvents.ts";
+import type { Concealed, Credential } from "../../openbao/keys/concealed.ts";
+import { addRightKey } from "../../openbao/keys/keySource.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "harden-shares": { file: "hardenShares"; facts: { shares: number; needed: number } };
   }

@@ -1,7 +1,7 @@
 import type { V1PodSpec } from "@kubernetes/client-node";
-import { serverContainer } from "../../cluster/serverContainer";
-import { own } from "../../config/commands";
-import { Refused } from "../../run/step";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { own } from "../../config/commands.ts";
+import { Refused } from "../../run/step.ts";
 
 /**
  * Checks the references to the key Secret that step seal-values cannot remove from the Helm values.

@@ -3,20 +3,20 @@
 // With auto-unseal, the old key is now the recovery key.
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { hasOurLabels } from "../../cluster/fieldOwners";
-import { labelsAt, listAt, nameOf } from "../../cluster/fields";
-import { replacePrivateFile } from "../../local/privateFile";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { asHex, isKeyOrShare, secretText, shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
-import { bareValue, storedKeys, withoutKeys } from "../../openbao/keys/storedKeys";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { readStatefulSet, serverPods } from "../../server/serverPods";
-import { refuseKeyReferences } from "./keyReferences";
-import { assertHardenedValues } from "./sealValues";
-import { secretsPath } from "../../cluster/paths";
-import { reveal } from "../../openbao/keys/concealed";
+import { hasOurLabels } from "../../cluster/fieldOwners.ts";
+import { labelsAt, listAt, nameOf } from "../../cluster/fields.ts";
+import { replacePrivateFile } from "../../local/privateFile.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { asHex, isKeyOrShare, secretText, shareNames, type UnsealKey } from "../../openbao/keys/keySecret.ts";
+import { bareValue, storedKeys, withoutKeys } from "../../openbao/keys/storedKeys.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { readStatefulSet, serverPods } from "../../server/serverPods.ts";
+import { refuseKeyReferences } from "./keyReferences.ts";
+import { assertHardenedValues } from "./sealValues.ts";
+import { secretsPath } from "../../cluster/paths.ts";
+import { reveal } from "../../openbao/keys/concealed.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "remove-old-key": { file: "removeOldKey"; facts: { holders: readonly string[] } };
   }

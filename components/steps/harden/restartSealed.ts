@@ -1,9 +1,9 @@
 // Before: the store has the new seal or the new key shares.
 // After: each node has been restarted once more, and was unsealed without the old key.
-import type { ContextOf, Facts, Step } from "../../run/step";
-import { restartStep } from "../restartStep";
+import type { ContextOf, Facts, Step } from "../../run/step.ts";
+import { restartStep } from "../restartStep.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "restart-sealed": { file: "restartSealed"; facts: Restart };
   }

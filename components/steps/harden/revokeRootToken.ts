@@ -9,19 +9,19 @@ import {
   hasPermission,
   allowRemedy,
   LEASES_REMEDY,
-} from "../../openbao/hardenNeeds";
-import { findKeySecret, initOutputIn } from "../../openbao/keys/keySecret";
-import { removeToken } from "../../openbao/keys/keySecretWriter";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { lookUpToken, raftPeers, record, sealStatus, unexpected } from "../../openbao/openBaoStatus";
-import type { Observation, Step, StepContext, Facts } from "../../run/step";
-import { requireLeader } from "../../server/leader";
-import { readStoredRootToken } from "./storedToken";
-import { setConfig, docsPath } from "../../config/commands";
-import type { Remedy } from "../../config/remedy";
-import { reveal, type Credential } from "../../openbao/keys/concealed";
+} from "../../openbao/hardenNeeds.ts";
+import { findKeySecret, initOutputIn } from "../../openbao/keys/keySecret.ts";
+import { removeToken } from "../../openbao/keys/keySecretWriter.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { lookUpToken, raftPeers, record, sealStatus, unexpected } from "../../openbao/openBaoStatus.ts";
+import type { Observation, Step, StepContext, Facts } from "../../run/step.ts";
+import { requireLeader } from "../../server/leader.ts";
+import { readStoredRootToken } from "./storedToken.ts";
+import { setConfig, docsPath } from "../../config/commands.ts";
+import type { Remedy } from "../../config/remedy.ts";
+import { reveal, type Credential } from "../../openbao/keys/concealed.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "revoke-root-token": {
       file: "revokeRootToken";

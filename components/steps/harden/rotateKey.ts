@@ -1,18 +1,18 @@
 // Before: a new key unseals the servers, but the data is still encrypted with the old encryption key. The old
 // file storage and every older backup contain that encryption key, and the old unseal key decrypts it there.
 // After: OpenBao encrypts all new writes with a new encryption key.
-import { isEntryOf } from "../../cluster/journal";
-import { numberAt } from "../../cluster/fields";
-import { hasPermission, ROTATE, allowRemedy } from "../../openbao/hardenNeeds";
-import { mutatingOpenBao, type OpenBao } from "../../openbao/openBaoClient";
-import { unexpected } from "../../openbao/openBaoStatus";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { requireLeader } from "../../server/leader";
-import { readStoredRootToken } from "./storedToken";
-import { bao as baoCommand } from "../../config/commands";
-import type { Concealed } from "../../openbao/keys/concealed";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { numberAt } from "../../cluster/fields.ts";
+import { hasPermission, ROTATE, allowRemedy } from "../../openbao/hardenNeeds.ts";
+import { mutatingOpenBao, type OpenBao } from "../../openbao/openBaoClient.ts";
+import { unexpected } from "../../openbao/openBaoStatus.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { requireLeader } from "../../server/leader.ts";
+import { readStoredRootToken } from "./storedToken.ts";
+import { bao as baoCommand } from "../../config/commands.ts";
+import type { Concealed } from "../../openbao/keys/concealed.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rotate-key": { file: "rotateKey"; facts: { term: number } };
   }

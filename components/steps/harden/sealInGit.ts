@@ -1,16 +1,16 @@
-import { pushBranch } from "../../checkout/git";
-import { fetchCommit, readCommittedValues } from "../../checkout/committedValues";
-import { land } from "../../checkout/landing";
-import { landFiles, type LandPlan } from "../../checkout/landPlan";
-import type { HardenedValues } from "../../openbao/config/hardenedValues";
-import { deliveryOf } from "../../release/deliveryOf";
-import type { StepContext } from "../../run/step";
-import { convertLandRefusal } from "../land/landRefused";
-import { effectiveValues, type Release } from "../../release/release";
-import { gitValuesOf } from "../../checkout/gitValues";
-import { branchOf } from "../../run/awaitedMerge";
-import { askForMerge } from "../land/askForMerge";
-import { filesToChange } from "../../checkout/changeSet";
+import { pushBranch } from "../../checkout/git.ts";
+import { fetchCommit, readCommittedValues } from "../../checkout/committedValues.ts";
+import { land } from "../../checkout/landing.ts";
+import { landFiles, type LandPlan } from "../../checkout/landPlan.ts";
+import type { HardenedValues } from "../../openbao/config/hardenedValues.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { StepContext } from "../../run/step.ts";
+import { convertLandRefusal } from "../land/landRefused.ts";
+import { effectiveValues, type Release } from "../../release/release.ts";
+import { gitValuesOf } from "../../checkout/gitValues.ts";
+import { branchOf } from "../../run/awaitedMerge.ts";
+import { askForMerge } from "../land/askForMerge.ts";
+import { filesToChange } from "../../checkout/changeSet.ts";
 
 /**
  * Commits the Helm values for the new seal to a separate branch of the checkout, and pushes it if the config

@@ -3,15 +3,15 @@
 // the store is migrated to that seal. THE POINT OF NO RETURN is reached when a node with the new seal becomes
 // the leader, because it then encrypts the store's root key with that seal. This happens when the old leader
 // steps down, or earlier if it fails. Until then, restoring the old values and restarting undoes everything.
-import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { rollingRestart } from "../../server/restartInTurn";
-import { leaderPod } from "../../server/leader";
-import { renewInventory } from "./hardenInventory";
-import { assertHardenedValues } from "./sealValues";
-import { podUids } from "../../server/serverPods";
+import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { rollingRestart } from "../../server/restartInTurn.ts";
+import { leaderPod } from "../../server/leader.ts";
+import { renewInventory } from "./hardenInventory.ts";
+import { assertHardenedValues } from "./sealValues.ts";
+import { podUids } from "../../server/serverPods.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "seal-migration": { file: "sealMigration"; facts: { seals: Readonly<Record<string, string>> } };
   }

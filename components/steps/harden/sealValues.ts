@@ -3,28 +3,28 @@
 // the old key. The servers keep running unchanged: with update strategy OnDelete, a pod gets the new settings
 // only when it is replaced.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { serverContainer } from "../../cluster/serverContainer";
-import type { HardenedValues } from "../../openbao/config/hardenedValues";
-import { hasSeal, pluginSealProblem } from "../../openbao/config/sealStanza";
-import { shareNames } from "../../openbao/keys/keySecret";
-import { deliveryOf } from "../../release/deliveryOf";
-import { exactPatch } from "../../release/values/originalValues";
-import { isMarked } from "../../release/pause/pauseRecord";
-import { showValues } from "../../release/values/valuesToApply";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { adviseOnTimeout, keepWaiting } from "../../run/until";
-import { renderedText } from "../../server/renderedConfig";
-import { readServerState } from "../../server/serverState";
-import { refuseKeyReferences } from "./keyReferences";
-import { sealInGit } from "./sealInGit";
-import { asRefusal, wantedSeal } from "./wantedSeal";
-import { untilApplied } from "../../release/untilApplied";
-import { handBackObjects } from "../../release/handBack";
-import { refuseLosingEdits } from "../editGuard";
-import { VALUES } from "../../chart/values";
-import { hardenedRelease } from "../../release/values/hardenedRelease";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import type { HardenedValues } from "../../openbao/config/hardenedValues.ts";
+import { hasSeal, pluginSealProblem } from "../../openbao/config/sealStanza.ts";
+import { shareNames } from "../../openbao/keys/keySecret.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { exactPatch } from "../../release/values/originalValues.ts";
+import { isMarked } from "../../release/pause/pauseRecord.ts";
+import { showValues } from "../../release/values/valuesToApply.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { adviseOnTimeout, keepWaiting } from "../../run/until.ts";
+import { renderedText } from "../../server/renderedConfig.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { refuseKeyReferences } from "./keyReferences.ts";
+import { sealInGit } from "./sealInGit.ts";
+import { asRefusal, wantedSeal } from "./wantedSeal.ts";
+import { untilApplied } from "../../release/untilApplied.ts";
+import { handBackObjects } from "../../release/handBack.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { VALUES } from "../../chart/values.ts";
+import { hardenedRelease } from "../../release/values/hardenedRelease.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "seal-values": { file: "sealValues"; facts: { lack: string; seal: string } };
   }

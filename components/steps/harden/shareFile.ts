@@ -1,8 +1,8 @@
 import { readFileSync, renameSync } from "node:fs";
-import { replacePrivateFile } from "../../local/privateFile";
-import type { PgpKey } from "../../openbao/keys/pgpKeys";
-import type { EncryptedShares } from "../../openbao/keys/rotation";
-import { conceal, reveal, type Concealed, type Credential } from "../../openbao/keys/concealed";
+import { replacePrivateFile } from "../../local/privateFile.ts";
+import type { PgpKey } from "../../openbao/keys/pgpKeys.ts";
+import type { EncryptedShares } from "../../openbao/keys/rotation.ts";
+import { conceal, reveal, type Concealed, type Credential } from "../../openbao/keys/concealed.ts";
 
 const ROTATION = /^Key shares of OpenBao, of rotation ([-0-9a-f]+)\.$/m;
 const TOKEN = /^Token: ([-\w]+)$/m;

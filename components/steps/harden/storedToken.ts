@@ -1,6 +1,6 @@
-import { NoKey, readRootToken } from "../../openbao/keys/keySecret";
-import type { StepContext } from "../../run/step";
-import type { Concealed } from "../../openbao/keys/concealed";
+import { NoKey, readRootToken } from "../../openbao/keys/keySecret.ts";
+import type { StepContext } from "../../run/step.ts";
+import type { Concealed } from "../../openbao/keys/concealed.ts";
 
 /**
  * Returns the root token in the key Secret, or undefined if there is none. It has far more permissions than

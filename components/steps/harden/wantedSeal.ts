@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parse } from "yaml";
-import { isMap } from "../../openbao/config/configBlocks";
-import type { HardenedValues } from "../../openbao/config/hardenedValues";
-import { ServerConfigError } from "../../openbao/config/hclTokens";
-import { sealStanza } from "../../openbao/config/sealStanza";
-import { Refused, type StepContext } from "../../run/step";
-import type { MigrationConfig } from "../../config/configSchema";
-import { GO_YAML } from "../../release/values/goYaml";
+import { isMap } from "../../openbao/config/configBlocks.ts";
+import type { HardenedValues } from "../../openbao/config/hardenedValues.ts";
+import { ServerConfigError } from "../../openbao/config/hclTokens.ts";
+import { sealStanza } from "../../openbao/config/sealStanza.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { GO_YAML } from "../../release/values/goYaml.ts";
 
 /**
  * Returns the changes to the Helm values that stage harden makes for the configured seal or key shares.

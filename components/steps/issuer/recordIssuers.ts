@@ -1,10 +1,10 @@
 // Records the issuers of identity tokens in the journal, while the store that has them can still be asked.
 import { isDeepStrictEqual } from "node:util";
-import { isEntryOf } from "../../cluster/journal";
-import { readIssuers } from "../../openbao/issuer";
-import { lastIssuerRecord, type RecordId } from "../../run/issuerRecord";
-import { Refused, type Facts, type StepContext } from "../../run/step";
-import { readControl } from "../../server/trialRun";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { readIssuers } from "../../openbao/issuer.ts";
+import { lastIssuerRecord, type RecordId } from "../../run/issuerRecord.ts";
+import { Refused, type Facts, type StepContext } from "../../run/step.ts";
+import { readControl } from "../../server/trialRun.ts";
 
 /** The journal is one ConfigMap of at most 1 MiB. This is enough for about 1,500 namespaces with an issuer. */
 const MAX_RECORD_BYTES = 100_000;

@@ -3,14 +3,14 @@
 // Before: openbao-0 is available on the new store. The step that unsealed it has normally written the issuer already.
 // After: each namespace has the issuer that it had when the old store stopped, unless the user has accepted its loss. If the
 // issuer was written shortly before the stop of the cutover, a test server has read it from the old file storage.
-import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import { docsPath } from "../../config/commands";
-import { shownId } from "../../openbao/inventory/compareInventory";
-import { Digester } from "../../openbao/inventory/digester";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { ISSUER_PATH, issuerCommands } from "../../openbao/issuer";
-import { lastIssuerRecord, pendingIssuers } from "../../run/issuerRecord";
-import { isDone, phaseOf } from "../../run/phase";
+import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import { docsPath } from "../../config/commands.ts";
+import { shownId } from "../../openbao/inventory/compareInventory.ts";
+import { Digester } from "../../openbao/inventory/digester.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import { ISSUER_PATH, issuerCommands } from "../../openbao/issuer.ts";
+import { lastIssuerRecord, pendingIssuers } from "../../run/issuerRecord.ts";
+import { isDone, phaseOf } from "../../run/phase.ts";
 import {
   Refused,
   verifiedByAct,
@@ -19,13 +19,13 @@ import {
   type Step,
   type ContextOf,
   type StepContext,
-} from "../../run/step";
-import { SKIPPED } from "../../run/stepEvents";
-import { readServerState } from "../../server/serverState";
-import { setGuard } from "../../server/volumeGuard";
-import { acceptIds } from "../comparisonVerdict";
-import { recordFinalIssuers } from "./recordIssuers";
-import { describeMissing, WRITE_BY_HAND, writeIssuers } from "./writeIssuers";
+} from "../../run/step.ts";
+import { SKIPPED } from "../../run/stepEvents.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { setGuard } from "../../server/volumeGuard.ts";
+import { acceptIds } from "../comparisonVerdict.ts";
+import { recordFinalIssuers } from "./recordIssuers.ts";
+import { describeMissing, WRITE_BY_HAND, writeIssuers } from "./writeIssuers.ts";
 
 interface IssuerFacts {
   /** The number of issuers whose loss the user has accepted. */
@@ -34,7 +34,7 @@ interface IssuerFacts {
   isUnchecked: boolean;
 }
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "restore-issuer": { file: "restoreIssuer"; facts: IssuerFacts };
     "rollback-issuer": { file: "restoreIssuer"; facts: IssuerFacts };

@@ -1,16 +1,16 @@
 // Writes the recorded issuers of identity tokens into the store that has just begun to serve.
 import { setTimeout as delay } from "node:timers/promises";
-import { throwIfStopped } from "../../access/underLease";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { inEach, issuerCommands, readIssuer, writeIssuer, type Issuers } from "../../openbao/issuer";
-import type { Credential } from "../../openbao/keys/concealed";
-import { tokenProblem } from "../../openbao/keys/tokenProblem";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { health } from "../../openbao/openBaoStatus";
-import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/issuerRecord";
-import { STOP_STEPS } from "../../run/phase";
-import type { Facts, StepContext } from "../../run/step";
-import { watchingSetup } from "../../server/watchSetup";
+import { throwIfStopped } from "../../access/underLease.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { inEach, issuerCommands, readIssuer, writeIssuer, type Issuers } from "../../openbao/issuer.ts";
+import type { Credential } from "../../openbao/keys/concealed.ts";
+import { tokenProblem } from "../../openbao/keys/tokenProblem.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { health } from "../../openbao/openBaoStatus.ts";
+import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/issuerRecord.ts";
+import { STOP_STEPS } from "../../run/phase.ts";
+import type { Facts, StepContext } from "../../run/step.ts";
+import { watchingSetup } from "../../server/watchSetup.ts";
 
 /** Every token that OpenBao issues or checks in the meantime has the wrong issuer, so the server is asked often. */
 const POLL_MS = 25;

@@ -1,6 +1,6 @@
-import { findRemote } from "../../checkout/committedValues";
-import type { MergeRequest } from "../../cluster/stepFacts";
-import { AwaitedMerge, type ValuesPlace } from "../../run/awaitedMerge";
+import { findRemote } from "../../checkout/committedValues.ts";
+import type { MergeRequest } from "../../cluster/stepFacts.ts";
+import { AwaitedMerge, type ValuesPlace } from "../../run/awaitedMerge.ts";
 
 /**
  * Ends the step with the request to push and merge the Helm values of a stage.

@@ -2,19 +2,19 @@
 // file storage.
 // After: that file storage, those of earlier attempts and their copies are removed from that volume, and the step has
 // named what it leaves. Raft's files are unchanged.
-import { textAt } from "../../cluster/fields";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
-import { removeOwnJob, runJob } from "../../jobs/nodeJob";
-import { describeLeft, type CopyKind } from "../../run/remainingCopies";
-import { isNewerThanOldStore } from "../../run/rollbackState";
-import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step";
-import { findDataClaim } from "../../server/serverPods";
-import { readServerState } from "../../server/serverState";
-import { whyClusterIsDegraded } from "./wholeCluster";
-import { readJournalOf } from "../../run/releaseJournal";
+import { textAt } from "../../cluster/fields.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
+import { removeOwnJob, runJob } from "../../jobs/nodeJob.ts";
+import { describeLeft, type CopyKind } from "../../run/remainingCopies.ts";
+import { isNewerThanOldStore } from "../../run/rollbackState.ts";
+import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step.ts";
+import { findDataClaim } from "../../server/serverPods.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { whyClusterIsDegraded } from "./wholeCluster.ts";
+import { readJournalOf } from "../../run/releaseJournal.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "cleanup-file-data": {
       file: "cleanupFileData";

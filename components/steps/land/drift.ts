@@ -1,14 +1,14 @@
 // Decides which drift stops stage land, and describes it to the user. A drift is an unexpected difference in
 // the server's pods, the Helm values, the release or its Kubernetes objects. Step resume looks for drift
 // before it makes the migration permanent, and step zero-drift looks again afterwards.
-import { deliveryOf } from "../../release/deliveryOf";
-import type { ReleaseName } from "../../release/release";
-import { partsOf, type Remedy } from "../../config/remedy";
-import { kubectl } from "../../config/commands";
-import type { Drift } from "../../release/landing";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { hasReported } from "../../cluster/olderEntries";
-import type { EveryStep } from "../../cluster/stepFacts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { ReleaseName } from "../../release/release.ts";
+import { partsOf, type Remedy } from "../../config/remedy.ts";
+import { kubectl } from "../../config/commands.ts";
+import type { Drift } from "../../release/landing.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { hasReported } from "../../cluster/olderEntries.ts";
+import type { EveryStep } from "../../cluster/stepFacts.ts";
 
 const MAX_LISTED = 12;
 const LISTING_ORDER = ["pods", "values", "release", "objects"] as const;

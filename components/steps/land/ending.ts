@@ -1,9 +1,9 @@
 // Before: step resume has made the migration permanent.
 // After: the step has printed what could still cause the loss of the store, and has recorded the versions and what an upgrade
 // of OpenBao would take away. What it cannot read does not fail a completed migration.
-import { textAt } from "../../cluster/fields";
-import { KubeError } from "../../cluster/kubeClient";
-import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
+import { textAt } from "../../cluster/fields.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { lastVerifiedSnapshot } from "../../run/provedSnapshot.ts";
 import {
   verifiedByAct,
   type Facts,
@@ -11,13 +11,13 @@ import {
   type Step,
   type StepContext,
   type Obstacle,
-} from "../../run/step";
-import { docsPath, kubectl } from "../../config/commands";
-import { remedyLines } from "../../config/remedy";
-import { readUpgradeRecord } from "../upgradeRecord";
-import { retainVolume } from "../../cluster/claimUse";
+} from "../../run/step.ts";
+import { docsPath, kubectl } from "../../config/commands.ts";
+import { remedyLines } from "../../config/remedy.ts";
+import { readUpgradeRecord } from "../upgradeRecord.ts";
+import { retainVolume } from "../../cluster/claimUse.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     /**
      * Only earlier releases wrote `removedJobs`, and `obstacles`, a list of the known obstacles to an upgrade to OpenBao 2.7.

@@ -1,15 +1,15 @@
-import { deliveryOf } from "../../release/deliveryOf";
-import { remoteWithUnmergedBranch } from "../../checkout/committedValues";
-import type { StepContext } from "../../run/step";
-import type { Release } from "../../release/release";
-import { hasMigrationValues } from "../../release/values/originalValues";
-import { valueIn, VALUES } from "../../chart/values";
-import type { MigrationMethod } from "../../config/migrationMethod";
-import { git as gitCommand } from "../../config/commands";
-import { remedyOf, type Remedy } from "../../config/remedy";
-import { gitValuesOf } from "../../checkout/gitValues";
-import type { OverrideLanding } from "../../release/landing";
-import { UNLESS_SHARED } from "../../release/deliveryAdvice";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { remoteWithUnmergedBranch } from "../../checkout/committedValues.ts";
+import type { StepContext } from "../../run/step.ts";
+import type { Release } from "../../release/release.ts";
+import { hasMigrationValues } from "../../release/values/originalValues.ts";
+import { valueIn, VALUES } from "../../chart/values.ts";
+import type { MigrationMethod } from "../../config/migrationMethod.ts";
+import { git as gitCommand } from "../../config/commands.ts";
+import { remedyOf, type Remedy } from "../../config/remedy.ts";
+import { gitValuesOf } from "../../checkout/gitValues.ts";
+import type { OverrideLanding } from "../../release/landing.ts";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 
 /**
  * Whether Git has the standalone values, so that the release may be resumed after a rollback. If Git still selected

@@ -1,12 +1,12 @@
 // Before: step resume has resumed everything that was paused.
 // After: this program is no field manager of the objects that deploy and run the server, and the HelmRelease has no
 // annotation of Pulumi's. The StatefulSet counts the pod that has copied the data as updated. No pod has restarted.
-import { handBackObjects, handBackPatches } from "../../release/handBack";
-import { readRelease } from "../../release/releaseReader";
-import { type Facts, type Observation, type Step, verifiedByAct } from "../../run/step";
-import { externalSecretPaths } from "../verify/externalSecrets";
+import { handBackObjects, handBackPatches } from "../../release/handBack.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import { type Facts, type Observation, type Step, verifiedByAct } from "../../run/step.ts";
+import { externalSecretPaths } from "../verify/externalSecrets.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     /** `hadRaftLayer` keeps what the HelmRelease's field managers showed. `denied` counts the objects that are left. */
     "hand-back": { file: "handBack"; facts: { hadRaftLayer: boolean; denied: number } };

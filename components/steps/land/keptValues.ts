@@ -1,17 +1,17 @@
-import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
-import { appliedValues } from "../../release/record/appliedByHelm";
-import { deliveryOf } from "../../release/deliveryOf";
-import { valuesAsRecord } from "../../release/values/originalValues";
-import { ownValues } from "../../release/release";
-import { readRelease } from "../../release/releaseReader";
-import type { Facts, StepContext } from "../../run/step";
-import { snippetOf } from "../../config/remedy";
-import { writeValuesFile } from "../../release/values/valuesFile";
-import { merged } from "../../release/values/mergeValues";
-import { ownedValues } from "../../release/values/serviceValues";
-import { helmValues, VALUES } from "../../chart/values";
-import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
-import { toYaml } from "../../text/toYaml";
+import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues.ts";
+import { appliedValues } from "../../release/record/appliedByHelm.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { valuesAsRecord } from "../../release/values/originalValues.ts";
+import { ownValues } from "../../release/release.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import type { Facts, StepContext } from "../../run/step.ts";
+import { snippetOf } from "../../config/remedy.ts";
+import { writeValuesFile } from "../../release/values/valuesFile.ts";
+import { merged } from "../../release/values/mergeValues.ts";
+import { ownedValues } from "../../release/values/serviceValues.ts";
+import { helmValues, VALUES } from "../../chart/values.ts";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
 const HIDDEN = `# ${VALUES.raftConfig} is left out, because it contains a credential. Set "openbao-migration:valuesFile" to have it written to a file`;
 

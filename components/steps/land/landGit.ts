@@ -4,26 +4,26 @@
 // are printed instead.
 import { writeFileSync } from "node:fs";
 import { normalize, relative, resolve } from "node:path";
-import { mutating } from "../../cluster/failpoint";
-import type { JournalEntry } from "../../cluster/journal";
-import { withLikeliestPlace } from "../../checkout/valuesPlace";
-import { deliveryOf } from "../../release/deliveryOf";
-import { readRelease } from "../../release/releaseReader";
-import { SOPS_KEY_SUBJECT } from "../../checkout/sopsKeyFile";
-import { git, pushBranch } from "../../checkout/git";
-import { land, type LandPlan, type LandResult } from "../../checkout/landing";
-import { landPlan } from "../../checkout/landPlan";
-import { readLiveInstallation } from "../../release/liveInstallation";
-import { committedPaths, findSharedFiles } from "../../checkout/sharedFiles";
-import { derivesValues } from "../../run/raftSource";
-import { LandRefusal } from "../../run/landRefusal";
-import { livePolicies } from "../../checkout/livePolicies";
-import { addedServiceValues, ownedValues } from "../../release/values/serviceValues";
-import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
-import { pullRequestText, type PullRequest } from "../../checkout/pullRequest";
-import { showValuesToKeep } from "./keptValues";
-import { convertLandRefusal } from "./landRefused";
-import { effectiveValues } from "../../release/release";
+import { mutating } from "../../cluster/failpoint.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
+import { withLikeliestPlace } from "../../checkout/valuesPlace.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import { SOPS_KEY_SUBJECT } from "../../checkout/sopsKeyFile.ts";
+import { git, pushBranch } from "../../checkout/git.ts";
+import { land, type LandPlan, type LandResult } from "../../checkout/landing.ts";
+import { landPlan } from "../../checkout/landPlan.ts";
+import { readLiveInstallation } from "../../release/liveInstallation.ts";
+import { committedPaths, findSharedFiles } from "../../checkout/sharedFiles.ts";
+import { derivesValues } from "../../run/raftSource.ts";
+import { LandRefusal } from "../../run/landRefusal.ts";
+import { livePolicies } from "../../checkout/livePolicies.ts";
+import { addedServiceValues, ownedValues } from "../../release/values/serviceValues.ts";
+import { differenceLine, valueDifferences } from "../../release/values/valueDifferences.ts";
+import { pullRequestText, type PullRequest } from "../../checkout/pullRequest.ts";
+import { showValuesToKeep } from "./keptValues.ts";
+import { convertLandRefusal } from "./landRefused.ts";
+import { effectiveValues } from "../../release/release.ts";
 import {
   verifiedByAct,
   FORGET_STEPS,
@@ -32,10 +32,10 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { readServerState } from "../../server/serverState";
+} from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "land-git": {
       file: "landGit";

@@ -1,6 +1,6 @@
-import { LandRefusal } from "../../run/landRefusal";
-import { Refused } from "../../run/step";
-import { remedyOf } from "../../config/remedy";
+import { LandRefusal } from "../../run/landRefusal.ts";
+import { Refused } from "../../run/step.ts";
+import { remedyOf } from "../../config/remedy.ts";
 
 /**
  * Runs `work`, which uses the Git checkout, and converts a `LandRefusal` into a `Refused` with the code

@@ -1,14 +1,14 @@
-import { deliveryOf } from "../../release/deliveryOf";
-import { record } from "../../openbao/openBaoStatus";
-import { appliedByHelm } from "../../release/record/appliedByHelm";
-import { recordedRelease } from "../../release/record/helmName";
-import type { HelmRecord } from "../../release/record/helmRecord";
-import { dependencyWith } from "../../release/record/manifestParts";
-import { valueDifferences } from "../../release/values/valueDifferences";
-import type { StepContext } from "../../run/step";
-import { helmReleaseOf, type Release } from "../../release/release";
-import type { Drift, AppliedRelease } from "../../release/landing";
-import { compareObjects, type ObjectComparison } from "./objectDrift";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { appliedByHelm } from "../../release/record/appliedByHelm.ts";
+import { recordedRelease } from "../../release/record/helmName.ts";
+import type { HelmRecord } from "../../release/record/helmRecord.ts";
+import { dependencyWith } from "../../release/record/manifestParts.ts";
+import { valueDifferences } from "../../release/values/valueDifferences.ts";
+import type { StepContext } from "../../run/step.ts";
+import { helmReleaseOf, type Release } from "../../release/release.ts";
+import type { Drift, AppliedRelease } from "../../release/landing.ts";
+import { compareObjects, type ObjectComparison } from "./objectDrift.ts";
 
 export interface ReleaseComparison extends Partial<AppliedRelease>, ObjectComparison {
   /** Flux's own digest of the applied release. */

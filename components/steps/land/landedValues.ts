@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
-import type { DeliveryFacts } from "../../release/deliveryFacts";
-import { deliveryOf } from "../../release/deliveryOf";
-import { valueDifferences, type ValueDifference } from "../../release/values/valueDifferences";
-import { ownedValues } from "../../release/values/serviceValues";
-import { Refused, type StepContext } from "../../run/step";
-import { wantedReplicas, wantsRaft, type Release } from "../../release/release";
-import { amount } from "../../text/text";
-import type { Drift } from "../../release/landing";
-import { gitValuesOf } from "../../checkout/gitValues";
-import { pathOf, VALUES } from "../../chart/values";
+import type { DeliveryFacts } from "../../release/deliveryFacts.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { valueDifferences, type ValueDifference } from "../../release/values/valueDifferences.ts";
+import { ownedValues } from "../../release/values/serviceValues.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { wantedReplicas, wantsRaft, type Release } from "../../release/release.ts";
+import { amount } from "../../text/text.ts";
+import type { Drift } from "../../release/landing.ts";
+import { gitValuesOf } from "../../checkout/gitValues.ts";
+import { pathOf, VALUES } from "../../chart/values.ts";
 
 export interface ValuesComparison {
   readonly drift: readonly Drift[];

@@ -1,15 +1,15 @@
-import type { PodIdentities } from "../../cluster/stepFacts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { record } from "../../openbao/openBaoStatus";
-import { earlyDriftMessage, blockingDrifts, driftFacts } from "./drift";
-import { compareRelease } from "./landedRelease";
-import { appliedByHelm } from "../../release/record/appliedByHelm";
-import { isMarked } from "../../release/pause/pauseRecord";
-import type { Facts, StepContext, Refusal } from "../../run/step";
-import { podUids, restartedPods } from "../../server/serverPods";
-import type { Release } from "../../release/release";
-import type { AppliedRelease, Drift } from "../../release/landing";
-import { refusalIn } from "../../cluster/olderEntries";
+import type { PodIdentities } from "../../cluster/stepFacts.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { earlyDriftMessage, blockingDrifts, driftFacts } from "./drift.ts";
+import { compareRelease } from "./landedRelease.ts";
+import { appliedByHelm } from "../../release/record/appliedByHelm.ts";
+import { isMarked } from "../../release/pause/pauseRecord.ts";
+import type { Facts, StepContext, Refusal } from "../../run/step.ts";
+import { podUids, restartedPods } from "../../server/serverPods.ts";
+import type { Release } from "../../release/release.ts";
+import type { AppliedRelease, Drift } from "../../release/landing.ts";
+import { refusalIn } from "../../cluster/olderEntries.ts";
 
 /**
  * Returns the pods, Helm revision and chart with which step zero-drift will compare. Returns nothing if the

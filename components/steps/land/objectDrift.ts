@@ -1,15 +1,15 @@
 // Compares the live objects with the chart for stage land, by the same rules as check live-edits: a difference counts only
 // if the next upgrade would undo it, and the user has not given it up.
-import { describeOwner, managersAt, managersOf, toFieldOwner } from "../../cluster/fieldOwners";
-import { nameOf, numberAt } from "../../cluster/fields";
-import { deliveryOf } from "../../release/deliveryOf";
-import { titleOf, type Edit } from "../../release/edits/edit";
-import { isGivenUp } from "../../release/edits/lostEdits";
-import { isChartApplier } from "../../release/edits/objectEdits";
-import type { Drift } from "../../release/landing";
-import { objectsOf } from "../../release/record/manifestObjects";
-import type { Release } from "../../release/release";
-import type { StepContext } from "../../run/step";
+import { describeOwner, managersAt, managersOf, toFieldOwner } from "../../cluster/fieldOwners.ts";
+import { nameOf, numberAt } from "../../cluster/fields.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { titleOf, type Edit } from "../../release/edits/edit.ts";
+import { isGivenUp } from "../../release/edits/lostEdits.ts";
+import { isChartApplier } from "../../release/edits/objectEdits.ts";
+import type { Drift } from "../../release/landing.ts";
+import { objectsOf } from "../../release/record/manifestObjects.ts";
+import type { Release } from "../../release/release.ts";
+import type { StepContext } from "../../run/step.ts";
 
 export interface ObjectComparison {
   readonly drift: readonly Drift[];

@@ -5,25 +5,25 @@
 // After: everything that this program paused runs again, Flux has reconciled the HelmRelease without changing
 // any pod, and the stored inventories are removed. This is THE POINT OF NO RETURN: from here on, no rollback
 // is possible.
-import { releasePath } from "../../release/releaseReader";
-import { removeInventories } from "../../openbao/inventory/inventoryStore";
-import { LandRefusal } from "../../run/landRefusal";
-import { showValuesToKeep } from "./keptValues";
-import { recordBeforeResume, driftBeforeResume } from "./landingPods";
-import { isMarked, journaledRecord } from "../../release/pause/pauseRecord";
-import { resumeWithoutRestart } from "./resuming";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { remedyOf } from "../../config/remedy";
-import type { Release } from "../../release/release";
-import { gitValuesOf } from "../../checkout/gitValues";
-import { deliveryOf } from "../../release/deliveryOf";
-import { whyClusterIsDegraded } from "./wholeCluster";
-import { phaseOf } from "../../run/phase";
-import { NotMerged } from "../../run/awaitedMerge";
-import { askForMerge } from "./askForMerge";
+import { releasePath } from "../../release/releaseReader.ts";
+import { removeInventories } from "../../openbao/inventory/inventoryStore.ts";
+import { LandRefusal } from "../../run/landRefusal.ts";
+import { showValuesToKeep } from "./keptValues.ts";
+import { recordBeforeResume, driftBeforeResume } from "./landingPods.ts";
+import { isMarked, journaledRecord } from "../../release/pause/pauseRecord.ts";
+import { resumeWithoutRestart } from "./resuming.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { remedyOf } from "../../config/remedy.ts";
+import type { Release } from "../../release/release.ts";
+import { gitValuesOf } from "../../checkout/gitValues.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { whyClusterIsDegraded } from "./wholeCluster.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { NotMerged } from "../../run/awaitedMerge.ts";
+import { askForMerge } from "./askForMerge.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     resume: {
       file: "resume";

@@ -1,9 +1,9 @@
-import { deliveryOf } from "../../release/deliveryOf";
-import { readRelease } from "../../release/releaseReader";
-import { isMarked, journaledRecord, ownerUnpausePatch, writersOf } from "../../release/pause/pauseRecord";
-import { Refused, type StepContext } from "../../run/step";
-import { endLeaderOnly } from "../../server/leaderOnly";
-import { podUids, restartedPods } from "../../server/serverPods";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import { isMarked, journaledRecord, ownerUnpausePatch, writersOf } from "../../release/pause/pauseRecord.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { endLeaderOnly } from "../../server/leaderOnly.ts";
+import { podUids, restartedPods } from "../../server/serverPods.ts";
 
 /**
  * Undoes `pauseAll`. It resumes only the objects that this program marked as paused, and restores their

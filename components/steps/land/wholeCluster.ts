@@ -1,15 +1,15 @@
 // Checks, directly before an action that cannot be undone, that the Raft cluster has all its servers. The gate's
 // verdict is not enough, because it can be older than several stages of the same run.
-import { KubeError } from "../../cluster/kubeClient";
-import { own } from "../../config/commands";
-import { OpenBaoUnreachable } from "../../openbao/openBaoClient";
-import { peerOf, raftPeers, sealStatusIfUp, UnexpectedReply } from "../../openbao/openBaoStatus";
-import { memberHealth, restoreVoters, voterProblems } from "../../openbao/raftVotes";
-import type { Obstacle, StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { untilCaughtUp } from "../../server/catchUp";
-import { leaderAfterElection } from "../../server/leader";
-import { podNames, readServerState } from "../../server/serverState";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { own } from "../../config/commands.ts";
+import { OpenBaoUnreachable } from "../../openbao/openBaoClient.ts";
+import { peerOf, raftPeers, sealStatusIfUp, UnexpectedReply } from "../../openbao/openBaoStatus.ts";
+import { memberHealth, restoreVoters, voterProblems } from "../../openbao/raftVotes.ts";
+import type { Obstacle, StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { untilCaughtUp } from "../../server/catchUp.ts";
+import { leaderAfterElection } from "../../server/leader.ts";
+import { podNames, readServerState } from "../../server/serverState.ts";
 
 const SHOW_STATUS = ["This shows the state of each server, and how to unseal one:", own("status")];
 

@@ -4,13 +4,13 @@
 // reconciliation by Flux has changed nothing. A difference is reported by object and field, never by value. The
 // objects are judged as in the preview, so only an edit that the next upgrade would undo counts. It is reported
 // once, and the next run accepts it.
-import { deliveryOf } from "../../release/deliveryOf";
-import { readRelease } from "../../release/releaseReader";
-import { driftRemedy, driftMessage, blockingDrifts, driftFacts } from "./drift";
-import { readBaseline, podDrift } from "./landingPods";
-import { compareRelease } from "./landedRelease";
-import { compareLandedValues } from "./landedValues";
-import { convertLandRefusal } from "./landRefused";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import { driftRemedy, driftMessage, blockingDrifts, driftFacts } from "./drift.ts";
+import { readBaseline, podDrift } from "./landingPods.ts";
+import { compareRelease } from "./landedRelease.ts";
+import { compareLandedValues } from "./landedValues.ts";
+import { convertLandRefusal } from "./landRefused.ts";
 import {
   Refused,
   type Facts,
@@ -18,11 +18,11 @@ import {
   type ContextOf,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { podUids } from "../../server/serverPods";
-import type { Drift } from "../../release/landing";
+} from "../../run/step.ts";
+import { podUids } from "../../server/serverPods.ts";
+import type { Drift } from "../../release/landing.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "zero-drift": {
       file: "zeroDrift";

@@ -6,16 +6,16 @@
 // Under NetworkPolicies, they have first waited until those were in force, for at most 20 seconds.
 // The probe pods and their temporary policies are removed. The step runs again if a policy for the server changes.
 import type { V1Node } from "@kubernetes/client-node";
-import { allowEgress, deleteBoth, readApiEndpoints, type Destination } from "../../cluster/apiServerEgress";
-import { AMBIENT_PORT, POLICY_NAME } from "../../cluster/raftPolicyObjects";
-import { kubectl, pulumi } from "../../config/commands";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { factsWhileDown } from "../../server/stoppedServer";
-import { readProbeAccess, type ProbeAccess } from "./probeAccess";
-import { readProbe, removeProbes, startProbes, type ProbeResult } from "./probeRun";
-import { probeResources } from "../../jobs/start/podResources";
-import { withImageUser } from "../../jobs/podSecurity";
-import { probePods, PROBE_PORTS } from "../../jobs/probePods";
+import { allowEgress, deleteBoth, readApiEndpoints, type Destination } from "../../cluster/apiServerEgress.ts";
+import { AMBIENT_PORT, POLICY_NAME } from "../../cluster/raftPolicyObjects.ts";
+import { kubectl, pulumi } from "../../config/commands.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { factsWhileDown } from "../../server/stoppedServer.ts";
+import { readProbeAccess, type ProbeAccess } from "./probeAccess.ts";
+import { readProbe, removeProbes, startProbes, type ProbeResult } from "./probeRun.ts";
+import { probeResources } from "../../jobs/start/podResources.ts";
+import { withImageUser } from "../../jobs/podSecurity.ts";
+import { probePods, PROBE_PORTS } from "../../jobs/probePods.ts";
 import {
   logProgress,
   Refused,
@@ -24,16 +24,16 @@ import {
   type StepContext,
   type Facts,
   type Observation,
-} from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { amount } from "../../text/text";
-import { labelAheadOfValues } from "../../server/activeLabel";
-import { phaseOf } from "../../run/phase";
-import { NOTE } from "../../run/stepEvents";
-import { readStatefulSet } from "../../server/serverPods";
-import { headlessService } from "../../chart/objects";
+} from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { amount } from "../../text/text.ts";
+import { labelAheadOfValues } from "../../server/activeLabel.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { headlessService } from "../../chart/objects.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "network-probe": {
       file: "networkProbe";

@@ -1,8 +1,8 @@
 // Gives the probe pods the network access of the server, for as long as they exist.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { labelsAt } from "../../cluster/fields";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
+import { labelsAt } from "../../cluster/fields.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
 import {
   isolates,
   listPolicies,
@@ -12,8 +12,8 @@ import {
   templateIdentity,
   type Direction,
   type Policy,
-} from "../../cluster/networkPolicies";
-import { POLICY_NAME } from "../../cluster/raftPolicyObjects";
+} from "../../cluster/networkPolicies.ts";
+import { POLICY_NAME } from "../../cluster/raftPolicyObjects.ts";
 import {
   planCanaries,
   probeIdentity,
@@ -21,10 +21,10 @@ import {
   probePolicyObject,
   restrictsAll,
   testedServers,
-} from "../../jobs/probePolicies";
-import { isAmbient } from "../../jobs/serviceMesh";
-import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
+} from "../../jobs/probePolicies.ts";
+import { isAmbient } from "../../jobs/serviceMesh.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
 
 /** What the network policies mean for the probe. */
 export interface ProbeAccess {

@@ -1,8 +1,8 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { removeIfExists } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { PROBE_LABEL } from "../../cluster/networkPolicies";
-import { clean } from "../../text/text";
+import { removeIfExists } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { PROBE_LABEL } from "../../cluster/networkPolicies.ts";
+import { clean } from "../../text/text.ts";
 import {
   CANARY_PORTS,
   probeClient,
@@ -10,20 +10,20 @@ import {
   PROBE_PORTS,
   type NamedServer,
   type ProbePod,
-} from "../../jobs/probePods";
-import { withImageUser } from "../../jobs/podSecurity";
-import { isTimeout, PodNotStarted, withWarnings } from "../../jobs/start/podStart";
-import { podHost, type JoinRoute } from "../../openbao/config/retryJoin";
-import { joinRoute } from "../../release/values/raftTarget";
-import { readRelease } from "../../release/releaseReader";
-import type { StepContext } from "../../run/step";
-import type { StepInput } from "../../run/stepInput";
-import { podsPath } from "../../cluster/paths";
-import { until, adviseOnTimeout } from "../../run/until";
-import { readPodConfig, type PodConfig } from "../../openbao/podListeners";
-import { admitsEveryPeer, requireFollowersAdmitted } from "./probedServer";
-import { readStatefulSet } from "../../server/serverPods";
-import { addProbePolicies, type ProbeAccess } from "./probeAccess";
+} from "../../jobs/probePods.ts";
+import { withImageUser } from "../../jobs/podSecurity.ts";
+import { isTimeout, PodNotStarted, withWarnings } from "../../jobs/start/podStart.ts";
+import { podHost, type JoinRoute } from "../../openbao/config/retryJoin.ts";
+import { joinRoute } from "../../release/values/raftTarget.ts";
+import { readRelease } from "../../release/releaseReader.ts";
+import type { StepContext } from "../../run/step.ts";
+import type { StepInput } from "../../run/stepInput.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { until, adviseOnTimeout } from "../../run/until.ts";
+import { readPodConfig, type PodConfig } from "../../openbao/podListeners.ts";
+import { admitsEveryPeer, requireFollowersAdmitted } from "./probedServer.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { addProbePolicies, type ProbeAccess } from "./probeAccess.ts";
 
 /** The results of the client pods that test the network connections for Raft. */
 export interface ProbeResult {

@@ -1,17 +1,17 @@
 // Decides whether the probe pods may connect to the running server. A listener that denies one of them would close.
 import type { V1Pod } from "@kubernetes/client-node";
-import { creationTime } from "../../cluster/readWorkload";
+import { creationTime } from "../../cluster/readWorkload.ts";
 import {
   admitPeers,
   admittedPeers,
   deniesPeer,
   describeDenial,
   POD_RANGE,
-} from "../../openbao/config/proxyProtocol";
-import { apiListener, tcpListeners } from "../../openbao/config/serverConfig";
-import type { PodConfig } from "../../openbao/podListeners";
-import { Refused } from "../../run/step";
-import { configChangedAt } from "../../server/outdatedPods";
+} from "../../openbao/config/proxyProtocol.ts";
+import { apiListener, tcpListeners } from "../../openbao/config/serverConfig.ts";
+import type { PodConfig } from "../../openbao/podListeners.ts";
+import { Refused } from "../../run/step.ts";
+import { configChangedAt } from "../../server/outdatedPods.ts";
 
 /**
  * Returns true if the running server is known to admit every peer. A list of peers is never relied on, because the

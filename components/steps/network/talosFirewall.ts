@@ -5,16 +5,16 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { record } from "../../openbao/openBaoStatus";
-import { networkRule } from "../../checkout/talosRule";
-import { factsWhileDown } from "../../server/stoppedServer";
-import type { Facts, Step, StepContext, Observation } from "../../run/step";
-import { readFirewall, patchNode, TalosctlError, type Firewall } from "./talosctl";
-import { readServerState } from "../../server/serverState";
-import { until } from "../../run/until";
-import { toYaml } from "../../text/toYaml";
+import { record } from "../../openbao/openBaoStatus.ts";
+import { networkRule } from "../../checkout/talosRule.ts";
+import { factsWhileDown } from "../../server/stoppedServer.ts";
+import type { Facts, Step, StepContext, Observation } from "../../run/step.ts";
+import { readFirewall, patchNode, TalosctlError, type Firewall } from "./talosctl.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { until } from "../../run/until.ts";
+import { toYaml } from "../../text/toYaml.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "talos-firewall": { file: "talosFirewall"; facts: { firewalls: Readonly<Record<string, string>> } };
   }

@@ -1,9 +1,9 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { mutating } from "../../cluster/failpoint";
-import { listAt, numberAt, textAt, textsAt } from "../../cluster/fields";
-import { RAFT_PORTS } from "../../cluster/raftPolicyObjects";
-import { clean } from "../../text/text";
+import { mutating } from "../../cluster/failpoint.ts";
+import { listAt, numberAt, textAt, textsAt } from "../../cluster/fields.ts";
+import { RAFT_PORTS } from "../../cluster/raftPolicyObjects.ts";
+import { clean } from "../../text/text.ts";
 
 const TIMEOUT_MS = 60_000;
 const MAX_BYTES = 8 << 20;

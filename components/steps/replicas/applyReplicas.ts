@@ -3,28 +3,28 @@
 // restarted. With one node there is nothing to apply, because step flip has already set that count, and no
 // PodDisruptionBudget is required.
 import type { V1PodDisruptionBudget, V1StatefulSet } from "@kubernetes/client-node";
-import { isEntryOf } from "../../cluster/journal";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { raftPeers } from "../../openbao/openBaoStatus";
-import { allowedDisruptions, budgetView } from "../../cluster/budget";
-import { selectorMatchesLabels } from "../../cluster/selector";
-import { applyRelease } from "../../release/applyRelease";
-import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { leaderAfterElection, noActiveNode } from "../../server/leader";
-import { readServerState, podNames } from "../../server/serverState";
-import { wantedReplicas } from "../../release/release";
-import { hasRun } from "../../run/setAside";
-import { readMembership, clearNonVoterMarks } from "./votes";
-import { refuseSealedVoters } from "./sealedVoters";
-import { endLeaderOnly } from "../../server/leaderOnly";
-import { podUids, restartedPods } from "../../server/serverPods";
-import { amount } from "../../text/text";
-import { docsPath } from "../../config/commands";
-import { NOTE } from "../../run/stepEvents";
-import { refuseLosingEdits } from "../editGuard";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { raftPeers } from "../../openbao/openBaoStatus.ts";
+import { allowedDisruptions, budgetView } from "../../cluster/budget.ts";
+import { selectorMatchesLabels } from "../../cluster/selector.ts";
+import { applyRelease } from "../../release/applyRelease.ts";
+import { hasResumed, isPaused } from "../../release/pause/pauseRecord.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { leaderAfterElection, noActiveNode } from "../../server/leader.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
+import { wantedReplicas } from "../../release/release.ts";
+import { hasRun } from "../../run/setAside.ts";
+import { readMembership, clearNonVoterMarks } from "./votes.ts";
+import { refuseSealedVoters } from "./sealedVoters.ts";
+import { endLeaderOnly } from "../../server/leaderOnly.ts";
+import { podUids, restartedPods } from "../../server/serverPods.ts";
+import { amount } from "../../text/text.ts";
+import { docsPath } from "../../config/commands.ts";
+import { NOTE } from "../../run/stepEvents.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "apply-replicas": {
       file: "applyReplicas";

@@ -1,28 +1,28 @@
 // Before: openbao-0 runs on Raft.
 // After: the chart's Services route only to ready pods, so that the followers get no traffic while they are
 // sealed. If another tool applies the chart, step ask-replicas asks for the values together with the replica count.
-import { booleanAt, nameOf } from "../../cluster/fields";
-import { kubectl } from "../../config/commands";
-import { applyRelease } from "../../release/applyRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { showValues } from "../../release/values/valuesToApply";
-import { wantedReplicas } from "../../release/release";
+import { booleanAt, nameOf } from "../../cluster/fields.ts";
+import { kubectl } from "../../config/commands.ts";
+import { applyRelease } from "../../release/applyRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { showValues } from "../../release/values/valuesToApply.ts";
+import { wantedReplicas } from "../../release/release.ts";
 import {
   replicasLayer,
   SERVICE_VALUES,
   serviceLayer,
   servicesOf,
   type ServiceValue,
-} from "../../release/values/serviceValues";
-import type { Facts, Observation, Step, StepContext } from "../../run/step";
-import { adviseOnTimeout } from "../../run/until";
-import { listServices, untilReady } from "../../server/endpoints";
-import { currentLeader } from "../../server/leader";
-import { readServerState } from "../../server/serverState";
-import { SKIPPED } from "../../run/stepEvents";
-import { refuseLosingEdits } from "../editGuard";
+} from "../../release/values/serviceValues.ts";
+import type { Facts, Observation, Step, StepContext } from "../../run/step.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { listServices, untilReady } from "../../server/endpoints.ts";
+import { currentLeader } from "../../server/leader.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { SKIPPED } from "../../run/stepEvents.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "service-values": { file: "applyServiceValues"; facts: { added: readonly string[] } };
   }

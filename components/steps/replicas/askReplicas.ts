@@ -2,22 +2,22 @@
 // After: that tool has applied the full replica count, and the pods are starting. The tool scales up first,
 // because it would otherwise find more pods than its values specify, remove them, and lose the quorum. Argo
 // CD's automatic sync is enabled again.
-import { deliveryOf } from "../../release/deliveryOf";
-import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
-import { showValues } from "../../release/values/valuesToApply";
-import { assertProven } from "../../server/unseal/unseal";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { until, keepWaiting } from "../../run/until";
-import { readServerState } from "../../server/serverState";
-import { refuseLeftovers } from "./follower";
-import { withholdVote } from "./votes";
-import { amount } from "../../text/text";
-import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
-import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
-import { rememberObjects } from "../../release/edits/objectsBefore";
-import { VALUES } from "../../chart/values";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { releaseStatefulSetFields } from "../../release/pause/pauseSecret.ts";
+import { showValues } from "../../release/values/valuesToApply.ts";
+import { assertProven } from "../../server/unseal/unseal.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { until, keepWaiting } from "../../run/until.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { refuseLeftovers } from "./follower.ts";
+import { withholdVote } from "./votes.ts";
+import { amount } from "../../text/text.ts";
+import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues.ts";
+import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard.ts";
+import { rememberObjects } from "../../release/edits/objectsBefore.ts";
+import { VALUES } from "../../chart/values.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "ask-replicas": { file: "askReplicas"; facts: { replicas: number } };
   }

@@ -1,22 +1,22 @@
 import type { V1Pod, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
-import { unfinishedHooks } from "../../cluster/postStartHook";
-import { runsOwnCode, serverContainer } from "../../cluster/serverContainer";
-import { Refused, type StepContext } from "../../run/step";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { assertNotStuck, explainingStuck } from "../../server/stuckFollower";
-import { joinPod } from "../../server/joining";
-import { describePodTrouble } from "../../server/crashLog";
-import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
-import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
-import { readServerState } from "../../server/serverState";
-import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods";
-import { waitForRunning } from "../../server/serverWaits";
-import { makeLogFolders } from "../auditVolumes";
-import { assertSameCluster, catchUp } from "./probation";
-import { clearVolume } from "./removeFollowers";
-import { hasVote, withholdVote, readMembership } from "./votes";
-import { kubectl } from "../../config/commands";
-import { endBackOff, replaceFollower, scale } from "../../server/podControl";
+import { unfinishedHooks } from "../../cluster/postStartHook.ts";
+import { runsOwnCode, serverContainer } from "../../cluster/serverContainer.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import { assertNotStuck, explainingStuck } from "../../server/stuckFollower.ts";
+import { joinPod } from "../../server/joining.ts";
+import { describePodTrouble } from "../../server/crashLog.ts";
+import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal.ts";
+import { assertProven, readUnsealMethod } from "../../server/unseal/unseal.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods.ts";
+import { waitForRunning } from "../../server/serverWaits.ts";
+import { makeLogFolders } from "../auditVolumes.ts";
+import { assertSameCluster, catchUp } from "./probation.ts";
+import { clearVolume } from "./removeFollowers.ts";
+import { hasVote, withholdVote, readMembership } from "./votes.ts";
+import { kubectl } from "../../config/commands.ts";
+import { endBackOff, replaceFollower, scale } from "../../server/podControl.ts";
 
 /**
  * The number of restarts that counts as a crash loop. Fewer are normal, because a postStart hook may fail

@@ -6,28 +6,28 @@
 // If a follower fails, the followers that are not voters yet are removed again. Before the
 // first follower is unsealed, the step checks that no Service routes to it.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { KubeError, podEventsHint } from "../../cluster/kubeClient";
-import { docsPath, kubectl, bao as baoCommand } from "../../config/commands";
-import { remedyOf, withRemedy } from "../../config/remedy";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { VOTE_PATHS } from "../../openbao/raftVotes";
-import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { hasRun, isSetAside } from "../../run/setAside";
-import { endHookByHand } from "../../server/hangingHook";
-import { joinPod } from "../../server/joining";
-import { withoutSealedServers } from "../../server/leaderOnly";
-import { describePodTrouble, untilServer } from "../../server/crashLog";
-import { StuckFollower } from "../../server/stuckFollower";
-import { readUnsealMethod } from "../../server/unseal/unseal";
-import { WRONG_KEY } from "../../server/unseal/giveKey";
-import { leaderAfterElection } from "../../server/leader";
-import { readServerState, podNames } from "../../server/serverState";
-import { podUids, findDataClaim, findPod } from "../../server/serverPods";
-import { findFollowerCause } from "./followerCause";
-import { bringUpInPairs, endsPair, type BroughtUp } from "./pair";
-import type { SealedFollower } from "./sealedFollower";
-import { assertSameCluster, untilHealthy, untilSteady } from "./probation";
-import { isScaledByUser, removeNonVoters } from "./removeFollowers";
+import { KubeError, podEventsHint } from "../../cluster/kubeClient.ts";
+import { docsPath, kubectl, bao as baoCommand } from "../../config/commands.ts";
+import { remedyOf, withRemedy } from "../../config/remedy.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import { VOTE_PATHS } from "../../openbao/raftVotes.ts";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
+import { hasRun, isSetAside } from "../../run/setAside.ts";
+import { endHookByHand } from "../../server/hangingHook.ts";
+import { joinPod } from "../../server/joining.ts";
+import { withoutSealedServers } from "../../server/leaderOnly.ts";
+import { describePodTrouble, untilServer } from "../../server/crashLog.ts";
+import { StuckFollower } from "../../server/stuckFollower.ts";
+import { readUnsealMethod } from "../../server/unseal/unseal.ts";
+import { WRONG_KEY } from "../../server/unseal/giveKey.ts";
+import { leaderAfterElection } from "../../server/leader.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
+import { podUids, findDataClaim, findPod } from "../../server/serverPods.ts";
+import { findFollowerCause } from "./followerCause.ts";
+import { bringUpInPairs, endsPair, type BroughtUp } from "./pair.ts";
+import type { SealedFollower } from "./sealedFollower.ts";
+import { assertSameCluster, untilHealthy, untilSteady } from "./probation.ts";
+import { isScaledByUser, removeNonVoters } from "./removeFollowers.ts";
 import {
   controlsVotes,
   hasVote,
@@ -35,11 +35,11 @@ import {
   readMembership,
   clearNonVoterMarks,
   type Membership,
-} from "./votes";
-import { adviseOnTimeout } from "../../run/until";
-import { ordinalOf } from "../../cluster/stepIds";
+} from "./votes.ts";
+import { adviseOnTimeout } from "../../run/until.ts";
+import { ordinalOf } from "../../cluster/stepIds.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "follower-N": {
       file: "follower";

@@ -1,19 +1,19 @@
 // Finds out whether a probe or a postStart hook has made a follower fail. Neither shows in the server's log, and for a
 // hook that hangs Kubernetes reports only "ContainerCreating".
 import type { CoreV1Event, V1Container, V1Pod } from "@kubernetes/client-node";
-import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { unfinishedHooks } from "../../cluster/postStartHook";
-import { END_THE_HOOK } from "../../server/podTrouble";
-import { ACCEPT_FOLLOWERS } from "../../cluster/readinessProbe";
-import { lastingContainers, serverContainer, statusOfContainer } from "../../cluster/serverContainer";
-import { docsPath } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import type { StepContext } from "../../run/step";
-import { findPod } from "../../server/serverPods";
-import { probedContainers } from "./probeWatch";
-import { VALUES } from "../../chart/values";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { unfinishedHooks } from "../../cluster/postStartHook.ts";
+import { END_THE_HOOK } from "../../server/podTrouble.ts";
+import { ACCEPT_FOLLOWERS } from "../../cluster/readinessProbe.ts";
+import { lastingContainers, serverContainer, statusOfContainer } from "../../cluster/serverContainer.ts";
+import { docsPath } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import type { StepContext } from "../../run/step.ts";
+import { findPod } from "../../server/serverPods.ts";
+import { probedContainers } from "./probeWatch.ts";
+import { VALUES } from "../../chart/values.ts";
 
 export interface FollowerCause {
   readonly why: string;

@@ -1,11 +1,11 @@
 // Brings up the two followers that become voters together. Neither has a vote meanwhile, so their waits can
 // overlap: the first one restarts and serves its probation while the second one starts
 // (docs/adr/0011-followers-vote-last.md).
-import type { StepContext } from "../../run/step";
-import { waitForPod } from "../../server/serverWaits";
-import { beginTestRestart, finishTestRestart, joinFollower, startFollower, untilRunning } from "./bringUp";
-import { readUptime, type Uptime } from "./probation";
-import { checkSealedFollower, type SealedFollower } from "./sealedFollower";
+import type { StepContext } from "../../run/step.ts";
+import { waitForPod } from "../../server/serverWaits.ts";
+import { beginTestRestart, finishTestRestart, joinFollower, startFollower, untilRunning } from "./bringUp.ts";
+import { readUptime, type Uptime } from "./probation.ts";
+import { checkSealedFollower, type SealedFollower } from "./sealedFollower.ts";
 
 export interface BroughtUp {
   /** Since when each follower has been seen unsealed, by the name of its pod. */

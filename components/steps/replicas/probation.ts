@@ -1,14 +1,14 @@
 // The checks that a follower must pass before it becomes a voter: it belongs to this cluster, has the
 // leader's log, stays up, and outlives its probes.
-import { peerOf, sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { memberHealth } from "../../openbao/raftVotes";
-import { logProgress, Refused, type StepContext } from "../../run/step";
-import { untilCaughtUp } from "../../server/catchUp";
-import { describePodTrouble, untilServer } from "../../server/crashLog";
-import { waitForUnsealedStatus } from "../../server/serverWaits";
-import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods";
-import { probedContainers, ProbeWatch } from "./probeWatch";
-import { readMembership } from "./votes";
+import { peerOf, sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import { memberHealth } from "../../openbao/raftVotes.ts";
+import { logProgress, Refused, type StepContext } from "../../run/step.ts";
+import { untilCaughtUp } from "../../server/catchUp.ts";
+import { describePodTrouble, untilServer } from "../../server/crashLog.ts";
+import { waitForUnsealedStatus } from "../../server/serverWaits.ts";
+import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods.ts";
+import { probedContainers, ProbeWatch } from "./probeWatch.ts";
+import { readMembership } from "./votes.ts";
 
 /** How long a follower must stay up at least. Its probes may need longer (probeWatch.ts). */
 const STAY_SECONDS = 20;

@@ -2,8 +2,8 @@
 // liveness probe has passed, and events can be dropped. So the proof is that the container still runs after the longest
 // time that a failing probe needs to stop it.
 import type { V1Container, V1Pod, V1Probe } from "@kubernetes/client-node";
-import { failsStandby, isHealthPath } from "../../cluster/readinessProbe";
-import { lastingContainers, serverContainer, statusOfContainer } from "../../cluster/serverContainer";
+import { failsStandby, isHealthPath } from "../../cluster/readinessProbe.ts";
+import { lastingContainers, serverContainer, statusOfContainer } from "../../cluster/serverContainer.ts";
 
 /** The time that the kubelet gets to act on a probe's result, and to report the stopped container. */
 const KUBELET_SECONDS = 5;

@@ -1,23 +1,23 @@
 // Shrinks the cluster back to its voters after a follower has failed. If a run is interrupted here, it leaves
 // a non-voter behind, which the next run starts again.
-import { KubeError } from "../../cluster/kubeClient";
+import { KubeError } from "../../cluster/kubeClient.ts";
 import {
   INACCESSIBLE_FOLDER,
   MISSING_TOOL,
   throwUnlessSucceeded,
   type JobResult,
-} from "../../jobs/jobResult";
-import { runJob } from "../../jobs/nodeJob";
-import { OpenBaoUnreachable } from "../../openbao/openBaoClient";
-import { peerOf, UnexpectedReply } from "../../openbao/openBaoStatus";
-import { memberHealth, removePeer } from "../../openbao/raftVotes";
-import { deliveryOf } from "../../release/deliveryOf";
-import { hasResumed } from "../../release/pause/pauseRecord";
-import { timeName, VOLUME_FULL } from "../../run/setAside";
-import type { Facts, StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { serverPods, waitUntilGone, findDataClaim } from "../../server/serverPods";
-import { readServerState, podNames } from "../../server/serverState";
+} from "../../jobs/jobResult.ts";
+import { runJob } from "../../jobs/nodeJob.ts";
+import { OpenBaoUnreachable } from "../../openbao/openBaoClient.ts";
+import { peerOf, UnexpectedReply } from "../../openbao/openBaoStatus.ts";
+import { memberHealth, removePeer } from "../../openbao/raftVotes.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { hasResumed } from "../../release/pause/pauseRecord.ts";
+import { timeName, VOLUME_FULL } from "../../run/setAside.ts";
+import type { Facts, StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { serverPods, waitUntilGone, findDataClaim } from "../../server/serverPods.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
 import {
   cannotMarkEarly,
   controlsVotes,
@@ -25,9 +25,9 @@ import {
   readMembership,
   clearNonVoterMarks,
   type Membership,
-} from "./votes";
-import { stopFollowerPods, scale } from "../../server/podControl";
-import { storeFolderEnv } from "../../server/storeFolder";
+} from "./votes.ts";
+import { stopFollowerPods, scale } from "../../server/podControl.ts";
+import { storeFolderEnv } from "../../server/storeFolder.ts";
 
 /**
  * The timeout for autopilot to notice that a member is gone. It reports a member as healthy for ten seconds

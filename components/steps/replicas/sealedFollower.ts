@@ -1,22 +1,22 @@
 // Checks that a sealed follower gets no traffic. It uses the first follower before that is unsealed for the
 // first time, so no server has to be sealed for the check.
 import type { CoreV1Event, V1Pod, V1Service } from "@kubernetes/client-node";
-import { nameOf } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
-import { docsPath } from "../../config/commands";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { SERVICE_VALUES, servicesOf } from "../../release/values/serviceValues";
-import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { nameOf } from "../../cluster/fields.ts";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { docsPath } from "../../config/commands.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import { SERVICE_VALUES, servicesOf } from "../../release/values/serviceValues.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
 import {
   isPodReady,
   isUnconfirmed,
   listEndpointSlices,
   listServices,
   podsBehind,
-} from "../../server/endpoints";
-import { isNarrowed } from "../../server/leaderOnly";
+} from "../../server/endpoints.ts";
+import { isNarrowed } from "../../server/leaderOnly.ts";
 
 /** "not-seen" means that the check had no result, usually because the follower unsealed itself first. */
 export type SealedFollower = "no-traffic" | "gets-traffic" | "not-seen";

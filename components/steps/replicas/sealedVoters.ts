@@ -1,8 +1,8 @@
-import { KubeError } from "../../cluster/kubeClient";
-import { own } from "../../config/commands";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { Refused, type StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { own } from "../../config/commands.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
 
 /** How long a server may take to answer, or to unseal itself after a restart. */
 const WAIT_SECONDS = 20;

@@ -2,20 +2,20 @@
 // follower is marked as a non-voter before its pod starts, and followers are promoted in pairs once both have
 // stayed up (docs/adr/0011-followers-vote-last.md).
 import { setTimeout as delay } from "node:timers/promises";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { peerOf, raftPeers, type RaftPeer } from "../../openbao/openBaoStatus";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { peerOf, raftPeers, type RaftPeer } from "../../openbao/openBaoStatus.ts";
 import {
   markNonVoter,
   marksOnlyMembers,
   canControlVotes,
   memberHealth,
   unmarkNonVoter,
-} from "../../openbao/raftVotes";
-import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
-import { currentLeader, leaderPod } from "../../server/leader";
-import { readServerState, podNames } from "../../server/serverState";
-import type { Credential } from "../../openbao/keys/concealed";
+} from "../../openbao/raftVotes.ts";
+import type { StepContext } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { currentLeader, leaderPod } from "../../server/leader.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
+import type { Credential } from "../../openbao/keys/concealed.ts";
 
 /** The timeout for writing the non-voter marks. It allows for a leader that is busy, or for an election. */
 const ANSWER_SECONDS = 60;

@@ -1,7 +1,7 @@
 // Runs the Job of step rollback-swap for the rollback mode keep-writes. The Job copies the entries of the
 // Raft store into a new file storage.
-import { lastDone } from "../../cluster/journal";
-import { KubeError } from "../../cluster/kubeClient";
+import { lastDone } from "../../cluster/journal.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
 import {
   INACCESSIBLE_FOLDER,
   MISSING_TOOL,
@@ -9,20 +9,20 @@ import {
   throwUnlessSucceeded,
   type JobRefusals,
   type JobResult,
-} from "../../jobs/jobResult";
-import { rollback } from "../../config/commands";
-import { partsOf, type RemedyPart } from "../../config/remedy";
-import { NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
-import { runJob, type NodeJob } from "../../jobs/nodeJob";
-import { carryBackJob, fitsMemory } from "../../jobs/stepJobs";
-import { Refused, type Facts, type StepContext } from "../../run/step";
-import { AGAIN_ON_DISK } from "../../server/outOfMemory";
-import { rendersRaft } from "../../server/renderedConfig";
-import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits";
-import { ensureUnsealed } from "../../server/unseal/unseal";
-import { tryStoppedStore } from "./rollbackTrial";
-import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";
-import { scale } from "../../server/podControl";
+} from "../../jobs/jobResult.ts";
+import { rollback } from "../../config/commands.ts";
+import { partsOf, type RemedyPart } from "../../config/remedy.ts";
+import { NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage.ts";
+import { runJob, type NodeJob } from "../../jobs/nodeJob.ts";
+import { carryBackJob, fitsMemory } from "../../jobs/stepJobs.ts";
+import { Refused, type Facts, type StepContext } from "../../run/step.ts";
+import { AGAIN_ON_DISK } from "../../server/outOfMemory.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits.ts";
+import { ensureUnsealed } from "../../server/unseal/unseal.ts";
+import { tryStoppedStore } from "./rollbackTrial.ts";
+import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem.ts";
+import { scale } from "../../server/podControl.ts";
 
 /**
  * The Job's exit code if Raft's mount tables differ from those that step rollback-trial converted for file

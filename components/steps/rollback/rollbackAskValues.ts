@@ -4,22 +4,22 @@
 // After: that tool has applied the Helm values from before the migration. A running server is not stopped.
 // The fence file makes every start on the old file storage fail until the Raft files are set aside. Argo CD's
 // automatic sync is paused.
-import { deliveryOf } from "../../release/deliveryOf";
-import { isPaused } from "../../release/pause/pauseRecord";
-import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
-import type { Step, StepContext, Facts, Observation } from "../../run/step";
-import { until, keepWaiting } from "../../run/until";
-import { setGuard } from "../../server/volumeGuard";
-import { currentLeader } from "../../server/leader";
-import { wasFileConfigRestored } from "../../release/pause/fileConfig";
-import { hasNodeId, readServerState } from "../../server/serverState";
-import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
-import { merged } from "../../release/values/mergeValues";
-import { readLiveServer } from "../../release/fileStorage/liveServer";
-import { askForPins } from "../../release/fileStorage/askForPins";
-import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { isPaused } from "../../release/pause/pauseRecord.ts";
+import { raftValuesToApply, showValues } from "../../release/values/valuesToApply.ts";
+import type { Step, StepContext, Facts, Observation } from "../../run/step.ts";
+import { until, keepWaiting } from "../../run/until.ts";
+import { setGuard } from "../../server/volumeGuard.ts";
+import { currentLeader } from "../../server/leader.ts";
+import { wasFileConfigRestored } from "../../release/pause/fileConfig.ts";
+import { hasNodeId, readServerState } from "../../server/serverState.ts";
+import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues.ts";
+import { merged } from "../../release/values/mergeValues.ts";
+import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
+import { askForPins } from "../../release/fileStorage/askForPins.ts";
+import { releaseStatefulSetFields } from "../../release/pause/pauseSecret.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-ask-values": { file: "rollbackAskValues"; facts: OnNode & Values };
   }

@@ -2,29 +2,29 @@
 // Before: the migration has not been made permanent (stage land).
 // After: the deployment tool and the CronJobs are paused, and the journal records that a rollback is under
 // way. No restart of the server begins a copy to Raft. The migration cannot continue until the rollback ends.
-import { isEntryOf, isForward } from "../../cluster/journal";
-import { isLeftResumed } from "../../release/applyRelease";
-import { hasMigrationValues, hasValuesRecord } from "../../release/values/originalValues";
-import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pause/pauseRecord";
-import { pauseAll, waitUntilIdle } from "../../release/pause/pausing";
+import { isEntryOf, isForward } from "../../cluster/journal.ts";
+import { isLeftResumed } from "../../release/applyRelease.ts";
+import { hasMigrationValues, hasValuesRecord } from "../../release/values/originalValues.ts";
+import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pause/pauseRecord.ts";
+import { pauseAll, waitUntilIdle } from "../../release/pause/pausing.ts";
 import {
   landedRefusal,
   otherModeRefusal,
   methodRefusal,
   rollbackState,
   currentRollbackMode,
-} from "../../run/rollbackState";
-import { rendersRaft } from "../../server/renderedConfig";
-import type { Observation, Step, StepContext } from "../../run/step";
-import { removeCopyContainer } from "../../server/copyInPod";
-import { endLeaderOnly } from "../../server/leaderOnly";
-import { readServerState } from "../../server/serverState";
-import { proveSoleSuccessor } from "../../server/successor/prove";
-import { docsPath } from "../../config/commands";
-import type { RollbackMode } from "../../config/rollbackMode";
-import { keepRunningImage, refuseUnlessWayBack } from "./wayBack";
+} from "../../run/rollbackState.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import type { Observation, Step, StepContext } from "../../run/step.ts";
+import { removeCopyContainer } from "../../server/copyInPod.ts";
+import { endLeaderOnly } from "../../server/leaderOnly.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { proveSoleSuccessor } from "../../server/successor/prove.ts";
+import { docsPath } from "../../config/commands.ts";
+import type { RollbackMode } from "../../config/rollbackMode.ts";
+import { keepRunningImage, refuseUnlessWayBack } from "./wayBack.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-begin": {
       file: "rollbackBegin";

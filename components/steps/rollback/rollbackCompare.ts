@@ -5,32 +5,32 @@
 // manifest, and no better store exists. In the mode keep-writes, the content is compared with what the trial
 // of the rollback read from Raft, and the same differences stop the step as in the cutover. Without a valid
 // token, the step waits for one. If the writes were discarded, a rejected token skips the comparison instead.
-import { isForward, lastDone } from "../../cluster/journal";
-import { KubeError } from "../../cluster/kubeClient";
-import { differences, NOT_ON_COPIES, withoutIssuers } from "../../openbao/inventory/compareCopies";
-import { covers } from "../../openbao/inventory/coverage";
-import { listMounts } from "../../openbao/passiveEngines";
+import { isForward, lastDone } from "../../cluster/journal.ts";
+import { KubeError } from "../../cluster/kubeClient.ts";
+import { differences, NOT_ON_COPIES, withoutIssuers } from "../../openbao/inventory/compareCopies.ts";
+import { covers } from "../../openbao/inventory/coverage.ts";
+import { listMounts } from "../../openbao/passiveEngines.ts";
 import {
   compareInventory,
   differenceNames,
   shownId,
   TOKENS,
   type Difference,
-} from "../../openbao/inventory/compareInventory";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { TokenRefused } from "../../openbao/inventory/inventoryReader";
-import { loadInventory } from "../../openbao/inventory/inventoryStore";
-import { comparisonFacts, judgeLiveServer } from "../comparisonVerdict";
-import { takeInventoryFromPod } from "../inventorySteps";
-import { writeNames } from "../namesFile";
-import { concludeComparison } from "../../run/comparisonLine";
-import { rollbackState } from "../../run/rollbackState";
-import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { amount } from "../../text/text";
-import { orWaitForToken } from "../waitForToken";
-import type { ComparisonFields } from "../../run/stepInput";
+} from "../../openbao/inventory/compareInventory.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { TokenRefused } from "../../openbao/inventory/inventoryReader.ts";
+import { loadInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { comparisonFacts, judgeLiveServer } from "../comparisonVerdict.ts";
+import { takeInventoryFromPod } from "../inventorySteps.ts";
+import { writeNames } from "../namesFile.ts";
+import { concludeComparison } from "../../run/comparisonLine.ts";
+import { rollbackState } from "../../run/rollbackState.ts";
+import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
+import { amount } from "../../text/text.ts";
+import { orWaitForToken } from "../waitForToken.ts";
+import type { ComparisonFields } from "../../run/stepInput.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-compare": {
       file: "rollbackCompare";

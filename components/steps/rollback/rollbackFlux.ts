@@ -4,15 +4,15 @@
 // standalone server again.
 // After: all paused objects are resumed, and this program is no field manager of them. Until Git selects the
 // standalone server, this step refuses and explains why, and each `pulumi up` checks again.
-import { checkGitIsStandalone } from "../land/gitProof";
-import { writersOf, isPaused } from "../../release/pause/pauseRecord";
-import { resumeWithoutRestart } from "../land/resuming";
-import type { Step, Facts, Observation } from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { refuseRaft, refusalUnlessRolledBack } from "./rollbackResume";
-import { handBackObjects, handBackPatches } from "../../release/handBack";
+import { checkGitIsStandalone } from "../land/gitProof.ts";
+import { writersOf, isPaused } from "../../release/pause/pauseRecord.ts";
+import { resumeWithoutRestart } from "../land/resuming.ts";
+import type { Step, Facts, Observation } from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { refuseRaft, refusalUnlessRolledBack } from "./rollbackResume.ts";
+import { handBackObjects, handBackPatches } from "../../release/handBack.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-flux": { file: "rollbackFlux"; facts: { suspended: boolean; git: string } };
   }

@@ -2,39 +2,39 @@
 // Before: openbao-0 is the only voter. It is the leader, unless it is down and no other node has ever had a vote.
 // After: the former Helm values are applied, and the release is paused again. openbao-0 is active, and is the only Raft
 // member and the only pod. A server that was working has kept running, and reads its former config at its next start.
-import { isEntryOf, isForward } from "../../cluster/journal";
-import { isRenderedFrom } from "../../openbao/config/configValue";
-import { haRaftConfig } from "../../openbao/config/targetValues";
-import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { originalValues } from "../../release/values/originalValues";
-import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
-import { layerOf, layerPath } from "../../release/values/layers";
-import { merged } from "../../release/values/mergeValues";
-import { showValues } from "../../release/values/valuesToApply";
-import { firstHasEveryWrite, rollbackState } from "../../run/rollbackState";
-import type { Observation, Step, StepContext } from "../../run/step";
-import { keepWaiting, until } from "../../run/until";
-import { currentLeader } from "../../server/leader";
-import { scale } from "../../server/podControl";
-import { renderedText, rendersRaft } from "../../server/renderedConfig";
-import { readServerState } from "../../server/serverState";
-import { restartsWithConfig } from "../../cluster/restartMarkers";
-import { settleNode } from "../../server/soleNode";
-import { protectLeaderMemory } from "../../server/leaderMemory";
-import { proveSuccessors } from "../../server/successor/prove";
-import { outdatedPods } from "../../server/outdatedPods";
-import { refuseLosingEdits } from "../editGuard";
-import { VALUES } from "../../chart/values";
+import { isEntryOf, isForward } from "../../cluster/journal.ts";
+import { isRenderedFrom } from "../../openbao/config/configValue.ts";
+import { haRaftConfig } from "../../openbao/config/targetValues.ts";
+import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { originalValues } from "../../release/values/originalValues.ts";
+import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues.ts";
+import { layerOf, layerPath } from "../../release/values/layers.ts";
+import { merged } from "../../release/values/mergeValues.ts";
+import { showValues } from "../../release/values/valuesToApply.ts";
+import { firstHasEveryWrite, rollbackState } from "../../run/rollbackState.ts";
+import type { Observation, Step, StepContext } from "../../run/step.ts";
+import { keepWaiting, until } from "../../run/until.ts";
+import { currentLeader } from "../../server/leader.ts";
+import { scale } from "../../server/podControl.ts";
+import { renderedText, rendersRaft } from "../../server/renderedConfig.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { restartsWithConfig } from "../../cluster/restartMarkers.ts";
+import { settleNode } from "../../server/soleNode.ts";
+import { protectLeaderMemory } from "../../server/leaderMemory.ts";
+import { proveSuccessors } from "../../server/successor/prove.ts";
+import { outdatedPods } from "../../server/outdatedPods.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { VALUES } from "../../chart/values.ts";
 import {
   removeFollowers,
   replicasNow,
   returnToOneReplica,
   soleVoter,
   verifyOneNode,
-} from "./shrinkToOneNode";
+} from "./shrinkToOneNode.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-former-values": { file: "rollbackFormerValues"; facts: { replicas: number; peers: number } };
   }

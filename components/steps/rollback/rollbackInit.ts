@@ -3,15 +3,15 @@
 // After: the key Secret contains the keys of the old store again, so the old server's unseal hook finds them.
 // The keys that migration method reseed created for its new store are kept in a copy. A later migration may
 // initialise a new store again.
-import { updateClaim, readClaim } from "../../openbao/initClaim";
-import { isCopied, putCopyBack } from "../../openbao/keys/keySecretWriter";
-import { withInitRefusals } from "../../server/emptyStore";
-import { setAsideKeyBackup } from "../../server/unseal/keyBackup";
-import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { docsPath } from "../../config/commands";
+import { updateClaim, readClaim } from "../../openbao/initClaim.ts";
+import { isCopied, putCopyBack } from "../../openbao/keys/keySecretWriter.ts";
+import { withInitRefusals } from "../../server/emptyStore.ts";
+import { setAsideKeyBackup } from "../../server/unseal/keyBackup.ts";
+import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { docsPath } from "../../config/commands.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-init": { file: "rollbackInit"; facts: { keyCopy: string; claim: string } };
   }

@@ -3,13 +3,13 @@
 // Before: the Raft nodes may be available or broken. A rollback must not depend on them.
 // After: if Raft is available and can be read within 30 seconds, an inventory is stored under the label
 // "rollback". It shows what the rollback discards.
-import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import { takeInventoryFromPod } from "../inventorySteps";
-import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
-import { leaderAfterElection } from "../../server/leader";
-import { readServerState, podNames } from "../../server/serverState";
+import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { takeInventoryFromPod } from "../inventorySteps.ts";
+import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step.ts";
+import { leaderAfterElection } from "../../server/leader.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-inventory": { file: "rollbackInventory"; facts: { entries: number } };
   }

@@ -3,10 +3,10 @@
 // the key Secret.
 // After: those keys are known to decrypt the keyring of the file storage. No earlier step has tested that,
 // and the rollback cannot be cancelled once the Raft files are set aside.
-import { NoKey, readUnsealKey, type UnsealKey } from "../../openbao/keys/keySecret";
-import { proveKey } from "../../openbao/keys/proveKey";
-import { readSealedEntries } from "../../server/unseal/provenKey";
-import { setAsideKeyBackup } from "../../server/unseal/keyBackup";
+import { NoKey, readUnsealKey, type UnsealKey } from "../../openbao/keys/keySecret.ts";
+import { proveKey } from "../../openbao/keys/proveKey.ts";
+import { readSealedEntries } from "../../server/unseal/provenKey.ts";
+import { setAsideKeyBackup } from "../../server/unseal/keyBackup.ts";
 import {
   verifiedByAct,
   Refused,
@@ -14,13 +14,13 @@ import {
   type Step,
   type StepContext,
   type Observation,
-} from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { runsOnFileStorage } from "./runsOnFileStorage";
-import { setConfig } from "../../config/commands";
-import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource";
+} from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { runsOnFileStorage } from "./runsOnFileStorage.ts";
+import { setConfig } from "../../config/commands.ts";
+import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-key": { file: "rollbackKey"; facts: OnNode & { keys: string; terms: number } };
   }

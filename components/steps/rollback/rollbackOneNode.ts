@@ -4,17 +4,17 @@
 // step service-values are removed. This ends the rollback
 // in the mode one-node. The migration is back at the end of stage cutover, so what that stage paused
 // stays paused.
-import { rollbackState } from "../../run/rollbackState";
-import type { Observation, Step } from "../../run/step";
+import { rollbackState } from "../../run/rollbackState.ts";
+import type { Observation, Step } from "../../run/step.ts";
 import {
   removeFollowers,
   replicasNow,
   returnToOneReplica,
   soleVoter,
   verifyOneNode,
-} from "./shrinkToOneNode";
+} from "./shrinkToOneNode.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-one-node": { file: "rollbackOneNode"; facts: { replicas: number; peers: number } };
   }

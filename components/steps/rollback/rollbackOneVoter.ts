@@ -2,8 +2,8 @@
 // Before: Raft is available, or openbao-0 is the only node that has ever been a voter.
 // After: openbao-0 is the leader and the only voter, so its volume has every write that Raft acknowledges.
 // The other nodes still replicate as non-voters.
-import { memberHealth } from "../../openbao/raftVotes";
-import { peerOf } from "../../openbao/openBaoStatus";
+import { memberHealth } from "../../openbao/raftVotes.ts";
+import { peerOf } from "../../openbao/openBaoStatus.ts";
 import {
   logProgress,
   Refused,
@@ -11,15 +11,15 @@ import {
   type Observation,
   type Step,
   type StepContext,
-} from "../../run/step";
-import { until } from "../../run/until";
-import { podNames, readServerState } from "../../server/serverState";
-import { stepDown } from "../../server/stepDown";
-import { controlsVotes, demote, readMembership, type Membership } from "../replicas/votes";
-import { NOT_SERVING, servingRaft } from "./servingRaft";
-import { kubectl, docsPath } from "../../config/commands";
+} from "../../run/step.ts";
+import { until } from "../../run/until.ts";
+import { podNames, readServerState } from "../../server/serverState.ts";
+import { stepDown } from "../../server/stepDown.ts";
+import { controlsVotes, demote, readMembership, type Membership } from "../replicas/votes.ts";
+import { NOT_SERVING, servingRaft } from "./servingRaft.ts";
+import { kubectl, docsPath } from "../../config/commands.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-one-voter": { file: "rollbackOneVoter"; facts: { voters: number; leader: string } };
   }

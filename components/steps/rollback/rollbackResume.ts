@@ -3,22 +3,22 @@
 // After: the paused objects are resumed if Git is known to select the single server. Otherwise they stay
 // paused, and the journal records why. The stored content inventories are removed, and so are objects that
 // only the values for Raft render. The rollback has ended.
-import { removeInventories } from "../../openbao/inventory/inventoryStore";
-import { checkGitIsStandalone } from "../land/gitProof";
-import { isPaused } from "../../release/pause/pauseRecord";
-import { hasMigrationValues } from "../../release/values/originalValues";
-import { labelActive } from "../../server/activeLabel";
-import { rendersRaft } from "../../server/renderedConfig";
-import { resumeWithoutRestart } from "../land/resuming";
-import { rollbackState } from "../../run/rollbackState";
-import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { kubectl } from "../../config/commands";
-import { deliveryOf } from "../../release/deliveryOf";
-import { UNLESS_SHARED } from "../../release/deliveryAdvice";
-import { ChartHasChanged } from "../../release/fileStorage/pins";
+import { removeInventories } from "../../openbao/inventory/inventoryStore.ts";
+import { checkGitIsStandalone } from "../land/gitProof.ts";
+import { isPaused } from "../../release/pause/pauseRecord.ts";
+import { hasMigrationValues } from "../../release/values/originalValues.ts";
+import { labelActive } from "../../server/activeLabel.ts";
+import { rendersRaft } from "../../server/renderedConfig.ts";
+import { resumeWithoutRestart } from "../land/resuming.ts";
+import { rollbackState } from "../../run/rollbackState.ts";
+import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { kubectl } from "../../config/commands.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
+import { ChartHasChanged } from "../../release/fileStorage/pins.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-resume": { file: "rollbackResume"; facts: { suspended: boolean; git: string } };
   }

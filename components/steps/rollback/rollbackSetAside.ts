@@ -3,14 +3,14 @@
 // old Raft files.
 // After: those files are in another folder of the same volume, so that a later migration starts the follower
 // with an empty store (I33).
-import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { asideName, isSetAside } from "../../run/setAside";
-import { lostNodeRemedy, serverPods, findDataClaim } from "../../server/serverPods";
-import { readServerState } from "../../server/serverState";
-import { setFollowerAside } from "../replicas/removeFollowers";
-import { ordinalOf } from "../../cluster/stepIds";
+import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
+import { asideName, isSetAside } from "../../run/setAside.ts";
+import { lostNodeRemedy, serverPods, findDataClaim } from "../../server/serverPods.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { setFollowerAside } from "../replicas/removeFollowers.ts";
+import { ordinalOf } from "../../cluster/stepIds.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-set-aside-N": {
       file: "rollbackSetAside";

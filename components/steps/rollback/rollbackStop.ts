@@ -1,30 +1,30 @@
 // Step rollback-stop stops all servers. The outage of the rollback begins here.
 // Before: a rollback is under way, and the release is paused, so nothing restarts the server.
 // After: no server pod exists, except possibly the pod of one follower whose node is lost.
-import { hasOtherKey, testKeyAfterKeyHolders } from "../../server/unseal/provenKey";
-import { renewLogin } from "../../run/renewLogin";
-import { deliveryOf } from "../../release/deliveryOf";
-import { isPaused } from "../../release/pause/pauseRecord";
-import { OTHER_KEY, rollbackState } from "../../run/rollbackState";
-import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step";
-import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods";
-import { readServerState, type ServerState } from "../../server/serverState";
-import { runsOnFileStorage } from "./runsOnFileStorage";
-import { refuseLosingEdits } from "../editGuard";
-import { assertReadyToKeepWrites } from "./rollbackTrial";
-import { recordRaftIssuers } from "../issuer/recordIssuers";
-import { isLeader } from "../../openbao/openBaoStatus";
-import { loadStep } from "../loadStep";
-import { rollbackOutageSteps } from "../../run/plan";
-import { setConfig } from "../../config/commands";
-import { announceOutage } from "../../run/outageNotice";
-import { keyPlace } from "../../openbao/keys/keySource";
-import { refuseUnwatchedOutage } from "../../run/unwatched";
-import { stopAllServers } from "../../server/podControl";
-import { proveSoleSuccessor } from "../../server/successor/prove";
-import { refuseUnlessWayBack } from "./wayBack";
+import { hasOtherKey, testKeyAfterKeyHolders } from "../../server/unseal/provenKey.ts";
+import { renewLogin } from "../../run/renewLogin.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { isPaused } from "../../release/pause/pauseRecord.ts";
+import { OTHER_KEY, rollbackState } from "../../run/rollbackState.ts";
+import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step.ts";
+import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods.ts";
+import { readServerState, type ServerState } from "../../server/serverState.ts";
+import { runsOnFileStorage } from "./runsOnFileStorage.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { assertReadyToKeepWrites } from "./rollbackTrial.ts";
+import { recordRaftIssuers } from "../issuer/recordIssuers.ts";
+import { isLeader } from "../../openbao/openBaoStatus.ts";
+import { loadStep } from "../loadStep.ts";
+import { rollbackOutageSteps } from "../../run/plan.ts";
+import { setConfig } from "../../config/commands.ts";
+import { announceOutage } from "../../run/outageNotice.ts";
+import { keyPlace } from "../../openbao/keys/keySource.ts";
+import { refuseUnwatchedOutage } from "../../run/unwatched.ts";
+import { stopAllServers } from "../../server/podControl.ts";
+import { proveSoleSuccessor } from "../../server/successor/prove.ts";
+import { refuseUnlessWayBack } from "./wayBack.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-stop": {
       file: "rollbackStop";

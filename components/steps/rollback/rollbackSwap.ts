@@ -3,26 +3,26 @@
 // After: only the file storage is at the root of the volume, verified to equal what step carry copied. The
 // Raft files are set aside on the same volume, and none is deleted. In the mode keep-writes, the file storage
 // is a new one with the entries from Raft, and the old one is set aside too.
-import { isEntryOf, allDone, type JournalEntry } from "../../cluster/journal";
-import { kubectl, rollback, setConfig } from "../../config/commands";
-import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
+import { isEntryOf, allDone, type JournalEntry } from "../../cluster/journal.ts";
+import { kubectl, rollback, setConfig } from "../../config/commands.ts";
+import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage.ts";
 import {
   INACCESSIBLE_FOLDER,
   MISSING_TOOL,
   throwUnlessSucceeded,
   type JobRefusals,
-} from "../../jobs/jobResult";
-import { removeJob, runJob, type NodeJob } from "../../jobs/nodeJob";
-import { rollbackState } from "../../run/rollbackState";
-import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods";
-import { asideName, VOLUME_FULL } from "../../run/setAside";
-import { readServerState } from "../../server/serverState";
-import { carryBack, NothingMoved, restartOnRaft } from "./carryBack";
-import { runsOnFileStorage } from "./runsOnFileStorage";
-import { isFollowerStep, ordinalOf } from "../../cluster/stepIds";
+} from "../../jobs/jobResult.ts";
+import { removeJob, runJob, type NodeJob } from "../../jobs/nodeJob.ts";
+import { rollbackState } from "../../run/rollbackState.ts";
+import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
+import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods.ts";
+import { asideName, VOLUME_FULL } from "../../run/setAside.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { carryBack, NothingMoved, restartOnRaft } from "./carryBack.ts";
+import { runsOnFileStorage } from "./runsOnFileStorage.ts";
+import { isFollowerStep, ordinalOf } from "../../cluster/stepIds.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-swap": {
       file: "rollbackSwap";

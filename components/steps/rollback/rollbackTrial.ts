@@ -3,11 +3,11 @@
 // After: file storage can store the name of every entry. A copy of the Raft store was migrated to file
 // storage, and had the same content at its second start. That content is stored as the inventory "rollback",
 // and the volume has the mount tables for the real rollback.
-import { withoutRotatingKeys } from "../../openbao/inventory/baseline";
-import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies";
-import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory";
-import { saveInventory } from "../../openbao/inventory/inventoryStore";
-import { mountsOfCopy } from "../../openbao/passiveEngines";
+import { withoutRotatingKeys } from "../../openbao/inventory/baseline.ts";
+import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies.ts";
+import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory.ts";
+import { saveInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { mountsOfCopy } from "../../openbao/passiveEngines.ts";
 import {
   verifiedByAct,
   Refused,
@@ -16,21 +16,21 @@ import {
   type Step,
   type ContextOf,
   type StepContext,
-} from "../../run/step";
-import { readServerState } from "../../server/serverState";
-import { runRollbackTrial, type RollbackTrialOptions } from "../../server/rollbackTrialRun";
-import { comparisonFacts, HOW_TO_ACCEPT } from "../comparisonVerdict";
-import { writeNames } from "../namesFile";
-import type { Membership } from "../replicas/votes";
-import { repeatStep } from "../runStep";
-import { NOT_SERVING, servingRaft } from "./servingRaft";
-import { refuseUnstorableNames } from "./unstorableNames";
-import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
-import { expectedRollbackSeconds } from "../../run/expectedOutage";
-import { amount } from "../../text/text";
-import { pulumi as pulumiCommand } from "../../config/commands";
+} from "../../run/step.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { runRollbackTrial, type RollbackTrialOptions } from "../../server/rollbackTrialRun.ts";
+import { comparisonFacts, HOW_TO_ACCEPT } from "../comparisonVerdict.ts";
+import { writeNames } from "../namesFile.ts";
+import type { Membership } from "../replicas/votes.ts";
+import { repeatStep } from "../runStep.ts";
+import { NOT_SERVING, servingRaft } from "./servingRaft.ts";
+import { refuseUnstorableNames } from "./unstorableNames.ts";
+import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine.ts";
+import { expectedRollbackSeconds } from "../../run/expectedOutage.ts";
+import { amount } from "../../text/text.ts";
+import { pulumi as pulumiCommand } from "../../config/commands.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-trial": {
       file: "rollbackTrial";

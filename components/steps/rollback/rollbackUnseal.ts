@@ -2,18 +2,18 @@
 // Before: the old Helm values are applied, and the StatefulSet has one replica.
 // After: openbao-0 is unsealed on file storage, and has the same cluster id as before the migration. The
 // Service routes to it.
-import { rollbackState } from "../../run/rollbackState";
-import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
-import { ensureUnsealed } from "../../server/unseal/unseal";
-import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits";
-import { readServerState } from "../../server/serverState";
-import { writingIssuers } from "../issuer/writeIssuers";
-import { isPaused } from "../../release/pause/pauseRecord";
-import { phaseOf } from "../../run/phase";
-import { waitForServices } from "../../server/endpoints";
-import { endBackOff } from "../../server/podControl";
+import { rollbackState } from "../../run/rollbackState.ts";
+import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step.ts";
+import { ensureUnsealed } from "../../server/unseal/unseal.ts";
+import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { writingIssuers } from "../issuer/writeIssuers.ts";
+import { isPaused } from "../../release/pause/pauseRecord.ts";
+import { phaseOf } from "../../run/phase.ts";
+import { waitForServices } from "../../server/endpoints.ts";
+import { endBackOff } from "../../server/podControl.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-unseal": {
       file: "rollbackUnseal";

@@ -2,12 +2,12 @@
 // Before: only the file storage is at the root of the volume. The release has a record of its old Helm values.
 // After: the release has its old values again, and the server's old config and image if the chart's defaults have
 // changed. They have been applied once, the release is paused again, and the StatefulSet has one replica.
-import { deliveryOf } from "../../release/deliveryOf";
-import { isLeftResumed } from "../../release/applyRelease";
-import { convergeRelease } from "../convergeRelease";
-import { originalValues } from "../../release/values/originalValues";
-import { isPaused } from "../../release/pause/pauseRecord";
-import { readLiveServer } from "../../release/fileStorage/liveServer";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { isLeftResumed } from "../../release/applyRelease.ts";
+import { convergeRelease } from "../convergeRelease.ts";
+import { originalValues } from "../../release/values/originalValues.ts";
+import { isPaused } from "../../release/pause/pauseRecord.ts";
+import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import {
   Refused,
   type Step,
@@ -15,16 +15,16 @@ import {
   type Facts,
   type Observation,
   runByHand,
-} from "../../run/step";
-import { setGuard } from "../../server/volumeGuard";
-import { isEntryOf } from "../../cluster/journal";
-import { readServerState, type ServerState } from "../../server/serverState";
-import { kubectl, docsPath } from "../../config/commands";
-import { scale, stopServer } from "../../server/podControl";
-import { rollbackState } from "../../run/rollbackState";
-import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
+} from "../../run/step.ts";
+import { setGuard } from "../../server/volumeGuard.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
+import { readServerState, type ServerState } from "../../server/serverState.ts";
+import { kubectl, docsPath } from "../../config/commands.ts";
+import { scale, stopServer } from "../../server/podControl.ts";
+import { rollbackState } from "../../run/rollbackState.ts";
+import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "rollback-values": { file: "rollbackValues"; facts: Values };
   }

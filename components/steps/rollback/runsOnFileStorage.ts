@@ -1,7 +1,7 @@
-import type { StepContext } from "../../run/step";
-import { readLiveServer } from "../../release/fileStorage/liveServer";
-import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
-import type { ServerState } from "../../server/serverState";
+import type { StepContext } from "../../run/step.ts";
+import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
+import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
+import type { ServerState } from "../../server/serverState.ts";
 
 /**
  * Returns true if the server runs on file storage, or is starting and can only start on file storage. The

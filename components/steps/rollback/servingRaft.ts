@@ -1,10 +1,10 @@
-import { firstHasEveryWrite } from "../../run/rollbackState";
-import type { Refusal, StepContext } from "../../run/step";
-import { leaderAfterElection } from "../../server/leader";
-import { podNames, readServerState } from "../../server/serverState";
-import { readMembership, type Membership } from "../replicas/votes";
-import { docsPath } from "../../config/commands";
-import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";
+import { firstHasEveryWrite } from "../../run/rollbackState.ts";
+import type { Refusal, StepContext } from "../../run/step.ts";
+import { leaderAfterElection } from "../../server/leader.ts";
+import { podNames, readServerState } from "../../server/serverState.ts";
+import { readMembership, type Membership } from "../replicas/votes.ts";
+import { docsPath } from "../../config/commands.ts";
+import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem.ts";
 
 export const NOT_SERVING = "Raft does not serve, and no other node has a write that the first one lacks";
 

@@ -1,22 +1,22 @@
 // Shrinks the Raft cluster to openbao-0, once that is the only voter.
-import { removeIfExists } from "../../cluster/kubeClient";
-import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
-import { deliveryOf } from "../../release/deliveryOf";
-import { showValues } from "../../release/values/valuesToApply";
-import { wantedReplicas } from "../../release/release";
-import { Refused, type Facts, type StepContext } from "../../run/step";
-import { until, keepWaiting } from "../../run/until";
-import { isOnLostNode, serverPods, waitUntilGone } from "../../server/serverPods";
-import { readServerState } from "../../server/serverState";
-import { removeRaftPeers } from "../replicas/removeFollowers";
-import { readMembership, type Membership } from "../replicas/votes";
-import { layerPath } from "../../release/values/layers";
-import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
-import { mergedChanges } from "../../release/values/mergeValues";
-import { stopFollowerPods, scale } from "../../server/podControl";
-import { refuseLosingEdits } from "../editGuard";
-import { replicaValues } from "../../chart/modes";
-import { VALUES } from "../../chart/values";
+import { removeIfExists } from "../../cluster/kubeClient.ts";
+import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { showValues } from "../../release/values/valuesToApply.ts";
+import { wantedReplicas } from "../../release/release.ts";
+import { Refused, type Facts, type StepContext } from "../../run/step.ts";
+import { until, keepWaiting } from "../../run/until.ts";
+import { isOnLostNode, serverPods, waitUntilGone } from "../../server/serverPods.ts";
+import { readServerState } from "../../server/serverState.ts";
+import { removeRaftPeers } from "../replicas/removeFollowers.ts";
+import { readMembership, type Membership } from "../replicas/votes.ts";
+import { layerPath } from "../../release/values/layers.ts";
+import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues.ts";
+import { mergedChanges } from "../../release/values/mergeValues.ts";
+import { stopFollowerPods, scale } from "../../server/podControl.ts";
+import { refuseLosingEdits } from "../editGuard.ts";
+import { replicaValues } from "../../chart/modes.ts";
+import { VALUES } from "../../chart/values.ts";
 
 const ONE_REPLICA = replicaValues(1);
 

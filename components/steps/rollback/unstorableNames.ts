@@ -1,15 +1,15 @@
 // Finds entries in the Raft store whose names file storage cannot store, before a rollback that keeps every write.
-import { unfitKeys, type UnfitKey } from "../../openbao/fileStorageNames";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { issuerKeys } from "../../openbao/issuer";
-import { listMounts } from "../../openbao/passiveEngines";
-import { storedEntries } from "../../openbao/snapshot/snapshotEntries";
-import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
-import { Refused, type StepContext } from "../../run/step";
-import { takeInventoryFromPod } from "../inventorySteps";
-import { writeNames } from "../namesFile";
-import type { Membership } from "../replicas/votes";
-import { setConfig } from "../../config/commands";
+import { unfitKeys, type UnfitKey } from "../../openbao/fileStorageNames.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import { issuerKeys } from "../../openbao/issuer.ts";
+import { listMounts } from "../../openbao/passiveEngines.ts";
+import { storedEntries } from "../../openbao/snapshot/snapshotEntries.ts";
+import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { takeInventoryFromPod } from "../inventorySteps.ts";
+import { writeNames } from "../namesFile.ts";
+import type { Membership } from "../replicas/votes.ts";
+import { setConfig } from "../../config/commands.ts";
 
 const SHOWN = 10;
 /**

@@ -1,28 +1,28 @@
 // Decides before the stop whether a rollback can start the server on its file storage. The preflight check and the steps
 // share this code.
-import { VALUES } from "../../chart/values";
-import { nameOf } from "../../cluster/fields";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { ordinalOf } from "../../cluster/readWorkload";
-import { podsPath } from "../../cluster/paths";
-import { serverContainer } from "../../cluster/serverContainer";
-import { rollback, setConfig } from "../../config/commands";
-import type { RemedyPart } from "../../config/remedy";
-import type { RollbackMode } from "../../config/rollbackMode";
-import { standaloneConfig } from "../../openbao/config/targetValues";
-import { deliveryOf } from "../../release/deliveryOf";
-import { planFileStorage, type FileStoragePlan } from "../../release/fileStorage/fileStoragePlan";
-import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
-import { pinValues, setTemplateImage } from "../../release/fileStorage/pinValues";
-import { hasPins, namePins, showPins, type Pins } from "../../release/fileStorage/pins";
-import { howToSupply } from "../../release/fileStorage/suppliedServer";
-import { storageTypeIn } from "../../release/liveRelease";
-import { effectiveValues, type Release, type ReleaseName } from "../../release/release";
-import { Refused, type Obstacle, type StepContext } from "../../run/step";
-import type { ServerPod } from "../../server/serverPods";
-import { hasNodeId, readServerState } from "../../server/serverState";
-import { clean } from "../../text/text";
-import { mayReplacePods } from "../../cluster/updateStrategy";
+import { VALUES } from "../../chart/values.ts";
+import { nameOf } from "../../cluster/fields.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import { ordinalOf } from "../../cluster/readWorkload.ts";
+import { podsPath } from "../../cluster/paths.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { rollback, setConfig } from "../../config/commands.ts";
+import type { RemedyPart } from "../../config/remedy.ts";
+import type { RollbackMode } from "../../config/rollbackMode.ts";
+import { standaloneConfig } from "../../openbao/config/targetValues.ts";
+import { deliveryOf } from "../../release/deliveryOf.ts";
+import { planFileStorage, type FileStoragePlan } from "../../release/fileStorage/fileStoragePlan.ts";
+import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
+import { pinValues, setTemplateImage } from "../../release/fileStorage/pinValues.ts";
+import { hasPins, namePins, showPins, type Pins } from "../../release/fileStorage/pins.ts";
+import { howToSupply } from "../../release/fileStorage/suppliedServer.ts";
+import { storageTypeIn } from "../../release/liveRelease.ts";
+import { effectiveValues, type Release, type ReleaseName } from "../../release/release.ts";
+import { Refused, type Obstacle, type StepContext } from "../../run/step.ts";
+import type { ServerPod } from "../../server/serverPods.ts";
+import { hasNodeId, readServerState } from "../../server/serverState.ts";
+import { clean } from "../../text/text.ts";
+import { mayReplacePods } from "../../cluster/updateStrategy.ts";
 
 export interface WayBack extends FileStoragePlan {
   readonly obstacle: Obstacle | undefined;

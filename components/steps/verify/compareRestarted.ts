@@ -3,18 +3,18 @@
 // After: the server differs from the inventory "cutover" only in ways that ordinary client activity explains. In a
 // strict comparison, every item still exists, unchanged or in a newer version. The leader serves every mount that worked
 // before.
-import { isEntryOf } from "../../cluster/journal";
-import type { Facts, Step, StepContext } from "../../run/step";
-import { withLeaderOnly } from "../../server/leaderOnly";
-import { podNames, readServerState } from "../../server/serverState";
-import { requireLeader } from "../../server/leader";
-import { makeFirstWrites } from "../firstWrites";
-import { compareStep } from "../inventorySteps";
-import { requireWorkingLeader } from "../mountVerdict";
-import { handOver } from "./handOver";
-import { onlyBeforeLanding } from "./onlyBeforeLanding";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { Facts, Step, StepContext } from "../../run/step.ts";
+import { withLeaderOnly } from "../../server/leaderOnly.ts";
+import { podNames, readServerState } from "../../server/serverState.ts";
+import { requireLeader } from "../../server/leader.ts";
+import { makeFirstWrites } from "../firstWrites.ts";
+import { compareStep } from "../inventorySteps.ts";
+import { requireWorkingLeader } from "../mountVerdict.ts";
+import { handOver } from "./handOver.ts";
+import { onlyBeforeLanding } from "./onlyBeforeLanding.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "compare-restarted": { file: "compareRestarted"; facts: Comparison };
   }

@@ -1,21 +1,21 @@
 // Compares the test server of a restore drill with the real server, whose clients keep writing meanwhile.
-import { setConfig } from "../../config/commands";
-import { describeDifferences, differences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
+import { setConfig } from "../../config/commands.ts";
+import { describeDifferences, differences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies.ts";
 import {
   compareInventory,
   differenceNames,
   shownId,
   type CompareOptions,
   type Difference,
-} from "../../openbao/inventory/compareInventory";
-import { covers } from "../../openbao/inventory/coverage";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { isSecret } from "../../openbao/inventory/inventory";
-import { concludeComparison, formatItems, notComparedSentence } from "../../run/comparisonLine";
-import { Refused, type StepContext } from "../../run/step";
-import { amount } from "../../text/text";
-import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict";
-import { writeNames } from "../namesFile";
+} from "../../openbao/inventory/compareInventory.ts";
+import { covers } from "../../openbao/inventory/coverage.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { isSecret } from "../../openbao/inventory/inventory.ts";
+import { concludeComparison, formatItems, notComparedSentence } from "../../run/comparisonLine.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import { amount } from "../../text/text.ts";
+import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict.ts";
+import { writeNames } from "../namesFile.ts";
 
 /** How many items clients may have deleted at the moment of the snapshot, and then restored with the same content. */
 const MAX_RECREATED = 4;

@@ -1,12 +1,12 @@
 // Before: all Raft nodes are voters.
 // After: in a strict comparison, every item of the inventory "cutover" exists, unchanged or in a newer version. Otherwise
 // the step reads nothing, because step compare-restarted makes the same comparison after another node has loaded the store.
-import type { Facts } from "../../run/step";
-import { toleratesClients } from "../comparisonVerdict";
-import { compareStep } from "../inventorySteps";
-import { SKIPPED } from "../../run/stepEvents";
+import type { Facts } from "../../run/step.ts";
+import { toleratesClients } from "../comparisonVerdict.ts";
+import { compareStep } from "../inventorySteps.ts";
+import { SKIPPED } from "../../run/stepEvents.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "compare-verify": { file: "compareVerify"; facts: Comparison };
   }

@@ -1,12 +1,12 @@
 // Before: the failover test is over, and all nodes are voters again.
 // After: each ExternalSecret that the config lists has synced from OpenBao again, according to its status.
 // This shows that clients reach the migrated store with their existing address and credentials.
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../text/text";
-import type { Step, StepContext, Facts, Observation } from "../../run/step";
-import { until } from "../../run/until";
+import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { clean } from "../../text/text.ts";
+import type { Step, StepContext, Facts, Observation } from "../../run/step.ts";
+import { until } from "../../run/until.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "external-secrets": { file: "externalSecrets"; facts: { refreshed: readonly string[] } };
   }

@@ -2,23 +2,23 @@
 // After: the leader has stepped down, another node has taken over within the timeout and serves every mount that worked
 // before, and all nodes are still voters. The standbys were restarted first, which has moved their clients to the leader, unless key holders would
 // have had to unseal them, or an earlier release has done the cutover. A leader that has run since it was the only Raft node is restarted instead. With a single node, the test is skipped.
-import { raftPeers } from "../../openbao/openBaoStatus";
-import { withLeaderOnly } from "../../server/leaderOnly";
-import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { leaderAfterElection, leaderPod } from "../../server/leader";
-import { readServerState, podNames } from "../../server/serverState";
-import { outdatedPods } from "../../server/outdatedPods";
-import { restartLeader, stepDown, type Election } from "../../server/stepDown";
-import type { NextPodFields } from "../../run/stepInput";
-import { podUids } from "../../server/serverPods";
-import { waitForUnsealedStatus } from "../../server/serverWaits";
-import { until } from "../../run/until";
-import { SKIPPED } from "../../run/stepEvents";
-import { requireWorkingLeader } from "../mountVerdict";
-import { handOver } from "./handOver";
-import { moveClientsToLeader } from "./moveClientsToLeader";
+import { raftPeers } from "../../openbao/openBaoStatus.ts";
+import { withLeaderOnly } from "../../server/leaderOnly.ts";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
+import { leaderAfterElection, leaderPod } from "../../server/leader.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
+import { outdatedPods } from "../../server/outdatedPods.ts";
+import { restartLeader, stepDown, type Election } from "../../server/stepDown.ts";
+import type { NextPodFields } from "../../run/stepInput.ts";
+import { podUids } from "../../server/serverPods.ts";
+import { waitForUnsealedStatus } from "../../server/serverWaits.ts";
+import { until } from "../../run/until.ts";
+import { SKIPPED } from "../../run/stepEvents.ts";
+import { requireWorkingLeader } from "../mountVerdict.ts";
+import { handOver } from "./handOver.ts";
+import { moveClientsToLeader } from "./moveClientsToLeader.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "failover-drill": {
       file: "failoverDrill";

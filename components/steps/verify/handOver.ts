@@ -1,16 +1,16 @@
 // The core of the failover test: another server takes over, and is asked whether its mounts work. A standby cannot be asked,
 // because it forwards the request to the leader.
 import { setTimeout as delay } from "node:timers/promises";
-import { throwIfStopped } from "../../access/underLease";
-import { kubectl } from "../../config/commands";
-import { Refused, type Facts, type StepContext } from "../../run/step";
-import { untilCaughtUp } from "../../server/catchUp";
-import { leaderAfterElection, noActiveNode } from "../../server/leader";
-import { stepDown, type Election } from "../../server/stepDown";
-import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
-import { refuseFailedTakeover } from "../../server/watchSetup";
-import { brokenMountsRefusal, type BrokenMount } from "../mountRefusal";
-import { askLeaderMounts, judgeMounts, requireWorkingLeader, type MountAnswers } from "../mountVerdict";
+import { throwIfStopped } from "../../access/underLease.ts";
+import { kubectl } from "../../config/commands.ts";
+import { Refused, type Facts, type StepContext } from "../../run/step.ts";
+import { untilCaughtUp } from "../../server/catchUp.ts";
+import { leaderAfterElection, noActiveNode } from "../../server/leader.ts";
+import { stepDown, type Election } from "../../server/stepDown.ts";
+import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal.ts";
+import { refuseFailedTakeover } from "../../server/watchSetup.ts";
+import { brokenMountsRefusal, type BrokenMount } from "../mountRefusal.ts";
+import { askLeaderMounts, judgeMounts, requireWorkingLeader, type MountAnswers } from "../mountVerdict.ts";
 
 /**
  * How often the leader is asked to step down. Raft may elect the same node again, for example if the others

@@ -2,24 +2,24 @@
 // loads every mount that works now, and can write every log.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { serverContainer } from "../../cluster/serverContainer";
-import { docsPath } from "../../config/commands";
-import { placeOf } from "../../jobs/pathPlace";
-import { workingMounts } from "../../openbao/deadMounts";
-import { logsInConfig, logsOfDevices, readAuditDevices } from "../../openbao/neededFiles";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { listMounts, type Mount } from "../../openbao/passiveEngines";
-import { jsonxDevices } from "../../openbao/upgrade/storeUse";
-import { deliveryInfo } from "../../release/deliveryInfo";
-import { Refused, type StepContext } from "../../run/step";
-import type { ImageTest } from "../../server/drillRun";
-import { absentMaker } from "../../server/fileMakers";
-import { valuesForFiles } from "../../server/missingFileRemedy";
-import { serverConfig } from "../../server/renderedConfig";
-import { readStatefulSet } from "../../server/serverPods";
-import { amount, clean } from "../../text/text";
-import { isAtLeast } from "../../text/version";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import { docsPath } from "../../config/commands.ts";
+import { placeOf } from "../../jobs/pathPlace.ts";
+import { workingMounts } from "../../openbao/deadMounts.ts";
+import { logsInConfig, logsOfDevices, readAuditDevices } from "../../openbao/neededFiles.ts";
+import type { OpenBao } from "../../openbao/openBaoClient.ts";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus.ts";
+import { listMounts, type Mount } from "../../openbao/passiveEngines.ts";
+import { jsonxDevices } from "../../openbao/upgrade/storeUse.ts";
+import { deliveryInfo } from "../../release/deliveryInfo.ts";
+import { Refused, type StepContext } from "../../run/step.ts";
+import type { ImageTest } from "../../server/drillRun.ts";
+import { absentMaker } from "../../server/fileMakers.ts";
+import { valuesForFiles } from "../../server/missingFileRemedy.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { readStatefulSet } from "../../server/serverPods.ts";
+import { amount, clean } from "../../text/text.ts";
+import { isAtLeast } from "../../text/version.ts";
 
 const REMOVED_PAGE = "day-after.md#what-27-no-longer-includes";
 

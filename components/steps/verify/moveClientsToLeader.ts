@@ -1,16 +1,16 @@
 // Moves the clients' open connections from the standbys to the leader, before the leader steps down. A Service steers
 // only new connections, and OpenBao closes a connection only when it stops (see server/stepDown.ts).
-import type { PodIdentities } from "../../cluster/stepFacts";
-import { standbyReadsSetting } from "../../openbao/config/standbyReads";
-import { useKeyHolders } from "../../openbao/keys/keySource";
-import type { StepContext } from "../../run/step";
-import { requireLeader } from "../../server/leader";
-import { isLeaderOnly } from "../../server/leaderOnly";
-import { serverConfig } from "../../server/renderedConfig";
-import { rollingRestart } from "../../server/restartInTurn";
-import { podUids } from "../../server/serverPods";
-import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
-import type { NextPodFields } from "../../run/stepInput";
+import type { PodIdentities } from "../../cluster/stepFacts.ts";
+import { standbyReadsSetting } from "../../openbao/config/standbyReads.ts";
+import { useKeyHolders } from "../../openbao/keys/keySource.ts";
+import type { StepContext } from "../../run/step.ts";
+import { requireLeader } from "../../server/leader.ts";
+import { isLeaderOnly } from "../../server/leaderOnly.ts";
+import { serverConfig } from "../../server/renderedConfig.ts";
+import { rollingRestart } from "../../server/restartInTurn.ts";
+import { podUids } from "../../server/serverPods.ts";
+import { assertProven, readUnsealMethod } from "../../server/unseal/unseal.ts";
+import type { NextPodFields } from "../../run/stepInput.ts";
 
 /**
  * Restarts the standbys in turn. Call it inside `withLeaderOnly`. It restarts nothing if their clients could connect to

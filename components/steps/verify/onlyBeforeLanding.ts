@@ -1,5 +1,5 @@
-import { hasResumed } from "../../release/pause/pauseRecord";
-import type { AnyContext, Observation, Step } from "../../run/step";
+import { hasResumed } from "../../release/pause/pauseRecord.ts";
+import type { AnyContext, Observation, Step } from "../../run/step.ts";
 
 const NOTE = "stage land has already made the migration permanent, so this test is left out";
 

@@ -5,15 +5,15 @@
 // and not even that if the snapshot drill needs the last round. A pod with an outdated pod template or config is
 // always restarted. The journal records why the other nodes were not restarted. After stage land,
 // the step runs only for followers that were added to a single node.
-import { isEntryOf } from "../../cluster/journal";
-import type { StepContext } from "../../run/step";
-import { plannedRestarts, WHY_NOT_RESTARTED } from "../../run/unsealRounds";
-import { readUnsealMethod } from "../../server/unseal/unseal";
-import { restartStep, type FewerRestarts } from "../restartStep";
-import { onlyBeforeLanding } from "./onlyBeforeLanding";
-import { spareRestartedFollowers } from "./restartedFollowers";
+import { isEntryOf } from "../../cluster/journal.ts";
+import type { StepContext } from "../../run/step.ts";
+import { plannedRestarts, WHY_NOT_RESTARTED } from "../../run/unsealRounds.ts";
+import { readUnsealMethod } from "../../server/unseal/unseal.ts";
+import { restartStep, type FewerRestarts } from "../restartStep.ts";
+import { onlyBeforeLanding } from "./onlyBeforeLanding.ts";
+import { spareRestartedFollowers } from "./restartedFollowers.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "restart-nodes": { file: "restartNodes"; facts: Restart };
   }

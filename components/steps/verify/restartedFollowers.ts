@@ -1,7 +1,7 @@
-import { lastDone } from "../../cluster/journal";
-import type { StepContext } from "../../run/step";
-import { podUids } from "../../server/serverPods";
-import type { FewerRestarts } from "../restartStep";
+import { lastDone } from "../../cluster/journal.ts";
+import type { StepContext } from "../../run/step.ts";
+import { podUids } from "../../server/serverPods.ts";
+import type { FewerRestarts } from "../restartStep.ts";
 
 const WHY = "An earlier step has already tested a restart of each node that was left out";
 

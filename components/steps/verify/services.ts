@@ -2,18 +2,18 @@
 // After: the active Service, if there is one, has one endpoint, and each node has answered a read. Each data volume has 32 MiB
 // free, and each audit log can be written: a full audit volume blocks every request, although the health
 // endpoint still returns 200. A ReadWriteOncePod volume cannot be tested.
-import { lookUpToken, unexpected } from "../../openbao/openBaoStatus";
-import { testVolumes } from "../auditVolumes";
-import type { Facts, Step, Observation } from "../../run/step";
-import { untilServer } from "../../server/crashLog";
-import { podsBehind, listEndpointSlices, listServices } from "../../server/endpoints";
-import { readServerState, podNames } from "../../server/serverState";
-import { until } from "../../run/until";
-import { activeService } from "../../chart/objects";
-import { VALUES } from "../../chart/values";
-import { exposureOf } from "../../cluster/exposure";
+import { lookUpToken, unexpected } from "../../openbao/openBaoStatus.ts";
+import { testVolumes } from "../auditVolumes.ts";
+import type { Facts, Step, Observation } from "../../run/step.ts";
+import { untilServer } from "../../server/crashLog.ts";
+import { podsBehind, listEndpointSlices, listServices } from "../../server/endpoints.ts";
+import { readServerState, podNames } from "../../server/serverState.ts";
+import { until } from "../../run/until.ts";
+import { activeService } from "../../chart/objects.ts";
+import { VALUES } from "../../chart/values.ts";
+import { exposureOf } from "../../cluster/exposure.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     services: {
       file: "services";

@@ -3,13 +3,13 @@
 // with the user's seal. That server had all the content that the real server had both before and after the
 // snapshot.
 import { rename, rm } from "node:fs/promises";
-import { hasPermission, SNAPSHOT, allowRemedy } from "../../openbao/hardenNeeds";
-import { serverContainer } from "../../cluster/serverContainer";
-import type { Inventory } from "../../openbao/inventory/entries";
-import { takeInventory } from "../../openbao/inventory/inventory";
-import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { mountsOfCopy } from "../../openbao/passiveEngines";
-import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
+import { hasPermission, SNAPSHOT, allowRemedy } from "../../openbao/hardenNeeds.ts";
+import { serverContainer } from "../../cluster/serverContainer.ts";
+import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { takeInventory } from "../../openbao/inventory/inventory.ts";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
+import { mountsOfCopy } from "../../openbao/passiveEngines.ts";
+import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
 import {
   verifiedByAct,
   Refused,
@@ -17,23 +17,23 @@ import {
   type Step,
   type ContextOf,
   type StepContext,
-} from "../../run/step";
-import { concludeComparison } from "../../run/comparisonLine";
-import { runDrill, type DrillOptions } from "../../server/drillRun";
-import { leaderAfterElection } from "../../server/leader";
-import { waitForSealStatus } from "../../server/serverWaits";
-import { podNames } from "../../server/serverState";
-import { toleratesClients } from "../comparisonVerdict";
-import { takeInventoryFromLeader } from "../inventorySteps";
-import { writeBackupFile, observeBackupFile } from "../localBackupFile";
-import { setConfig } from "../../config/commands";
-import { windowFor } from "../../openbao/inventory/readWindow";
-import { MESSAGE, NOTE } from "../../run/stepEvents";
-import { findPod, readStatefulSet } from "../../server/serverPods";
-import { compareCopy } from "./compareSnapshot";
-import { planImageTest } from "./imageTest";
+} from "../../run/step.ts";
+import { concludeComparison } from "../../run/comparisonLine.ts";
+import { runDrill, type DrillOptions } from "../../server/drillRun.ts";
+import { leaderAfterElection } from "../../server/leader.ts";
+import { waitForSealStatus } from "../../server/serverWaits.ts";
+import { podNames } from "../../server/serverState.ts";
+import { toleratesClients } from "../comparisonVerdict.ts";
+import { takeInventoryFromLeader } from "../inventorySteps.ts";
+import { writeBackupFile, observeBackupFile } from "../localBackupFile.ts";
+import { setConfig } from "../../config/commands.ts";
+import { windowFor } from "../../openbao/inventory/readWindow.ts";
+import { MESSAGE, NOTE } from "../../run/stepEvents.ts";
+import { findPod, readStatefulSet } from "../../server/serverPods.ts";
+import { compareCopy } from "./compareSnapshot.ts";
+import { planImageTest } from "./imageTest.ts";
 
-declare module "../../cluster/stepFacts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     "snapshot-drill": { file: "snapshotDrill"; facts: Drill };
   }

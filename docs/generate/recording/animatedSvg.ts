@@ -1,7 +1,7 @@
 // Draws a terminal's screens as an SVG that is animated by CSS alone, because an <img> runs no scripts. Each
 // line is drawn once, on a sheet that scrolls. Without animations, the picture shows the last screen.
-import { isQuestion, ROWS, type Frame, type Span } from "./frames";
-import { COLUMNS } from "./scriptLog";
+import { isQuestion, ROWS, type Frame, type Span } from "./frames.ts";
+import { COLUMNS } from "./scriptLog.ts";
 
 const LINE_HEIGHT = 18;
 const MARGIN = 14;

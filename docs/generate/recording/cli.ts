@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { renderSvg } from "./animatedSvg";
-import { replay } from "./frames";
-import { hideFolder, readChunks } from "./scriptLog";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { renderSvg } from "./animatedSvg.ts";
+import { replay } from "./frames.ts";
+import { hideFolder, readChunks } from "./scriptLog.ts";
 
 const USAGE = `npm run recording -- NAME [--from TEXT] [--until TEXT] [--hide FOLDER]
   Writes docs/recording.svg from NAME.out and NAME.timing. This records them, in a terminal of 80 columns:

@@ -1,6 +1,6 @@
 // Replays a recording in a terminal emulator, and keeps the screens that are worth showing.
-import { Terminal, type IBufferLine } from "@xterm/headless";
-import { COLUMNS, type Chunk } from "./scriptLog";
+import xterm, { type Terminal, type IBufferLine } from "@xterm/headless";
+import { COLUMNS, type Chunk } from "./scriptLog.ts";
 
 export const ROWS = 30;
 /** Output that follows within this time belongs to the same screen. */
@@ -26,7 +26,7 @@ export interface Frame {
 }
 
 export async function replay(chunks: readonly Chunk[]): Promise<Frame[]> {
-  const terminal = new Terminal({ cols: COLUMNS, rows: ROWS, scrollback: 10_000, allowProposedApi: true });
+  const terminal = new xterm.Terminal({ cols: COLUMNS, rows: ROWS, scrollback: 10_000, allowProposedApi: true });
   const frames: Frame[] = [];
   for (const [index, { seconds, bytes }] of chunks.entries()) {
     await new Promise<void>((resolve) => terminal.write(bytes, resolve));

@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { PLACEHOLDER } from "../../../components/openbao/keys/keySecret";
-import { keyBackupName } from "../../../components/openbao/keys/keySecretWriter";
-import { pkiFile, RUNNER } from "../../cluster/pki";
-import { LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../objects/clientObjects";
-import { KEY_SECRET, KEY_SERVER } from "../../objects/names";
-import { SEAL_SECRET } from "../../source/sealValues";
-import { TLS_CONFIG } from "../../cluster/servers";
-import { SOURCE_NAMESPACE } from "../../objects/namespaces";
-import { ROOT_TOKEN_SECRET } from "../../source/tokens";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { PLACEHOLDER } from "../../../components/openbao/keys/keySecret.ts";
+import { keyBackupName } from "../../../components/openbao/keys/keySecretWriter.ts";
+import { pkiFile, RUNNER } from "../../cluster/pki.ts";
+import { LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../objects/clientObjects.ts";
+import { KEY_SECRET, KEY_SERVER } from "../../objects/names.ts";
+import { SEAL_SECRET } from "../../source/sealValues.ts";
+import { TLS_CONFIG } from "../../cluster/servers.ts";
+import { SOURCE_NAMESPACE } from "../../objects/namespaces.ts";
+import { ROOT_TOKEN_SECRET } from "../../source/tokens.ts";
 
 /**
  * The Secrets that are meant to contain keys and tokens. Without `fields`, every field of the Secret counts.

@@ -1,8 +1,8 @@
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { Claim } from "../claim";
-import type { KeysOutside } from "../../source/install";
-import { leakedPlaces } from "./leakedPlaces";
-import { secretsWith, spellingsOf } from "./outsideKeys";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { Claim } from "../claim.ts";
+import type { KeysOutside } from "../../source/install.ts";
+import { leakedPlaces } from "./leakedPlaces.ts";
+import { secretsWith, spellingsOf } from "./outsideKeys.ts";
 
 /**
  * The last check of every rehearsal: no secret appears in the run's folder, in Pulumi's logs, in the API

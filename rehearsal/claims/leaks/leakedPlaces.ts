@@ -1,18 +1,18 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { TRIAL } from "../../../components/jobs/stepJobs";
-import { auditLogPath } from "../../cluster/layout";
-import { ARGO_NAMESPACE, FLUX_NAMESPACE } from "../../objects/gitOps";
-import { LOAD_NAMESPACE } from "../../objects/clientObjects";
-import { CANARY } from "../../source/content";
-import { KEY_SERVER } from "../../objects/names";
-import { SEAL_VARIABLE } from "../../source/sealValues";
-import { SOURCE_NAMESPACE } from "../../objects/namespaces";
-import { pulumiHome } from "../../tools/tools";
-import { clusterKeys, readStoredKeys } from "./knownKeys";
-import { filesWith, encodingsOf, textsWith } from "./leakScan";
-import { listIfKnown } from "../../objects/requests";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { TRIAL } from "../../../components/jobs/stepJobs.ts";
+import { auditLogPath } from "../../cluster/layout.ts";
+import { ARGO_NAMESPACE, FLUX_NAMESPACE } from "../../objects/gitOps.ts";
+import { LOAD_NAMESPACE } from "../../objects/clientObjects.ts";
+import { CANARY } from "../../source/content.ts";
+import { KEY_SERVER } from "../../objects/names.ts";
+import { SEAL_VARIABLE } from "../../source/sealValues.ts";
+import { SOURCE_NAMESPACE } from "../../objects/namespaces.ts";
+import { pulumiHome } from "../../tools/tools.ts";
+import { clusterKeys, readStoredKeys } from "./knownKeys.ts";
+import { filesWith, encodingsOf, textsWith } from "./leakScan.ts";
+import { listIfKnown } from "../../objects/requests.ts";
 
 /**
  * A text from the unseal hook in the source server's Helm values. It must not appear in Pulumi's state, which

@@ -1,10 +1,10 @@
 // Searches for keys that must not be anywhere in the cluster, not even in a Secret.
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { asHex, combinedKey } from "../../../components/openbao/keys/keySecret";
-import { SOURCE_NAMESPACE } from "../../objects/namespaces";
-import { encodingsOf, textsWith } from "./leakScan";
-import { reveal } from "../../../components/openbao/keys/concealed";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { asHex, combinedKey } from "../../../components/openbao/keys/keySecret.ts";
+import { SOURCE_NAMESPACE } from "../../objects/namespaces.ts";
+import { encodingsOf, textsWith } from "./leakScan.ts";
+import { reveal } from "../../../components/openbao/keys/concealed.ts";
 
 /** Returns the key shares, and the unseal key that they combine to, each in base64 and in hex. */
 export function spellingsOf(shares: readonly string[]): string[] {

@@ -1,6 +1,6 @@
 // The client's use of the transit engine. ../../claims/ciphertextClaim.ts judges the events that it logs.
-import { bodyOf, type Answer } from "./caller";
-import { reachLeader, type Connection } from "./leader";
+import { bodyOf, type Answer } from "./caller.ts";
+import { reachLeader, type Connection } from "./leader.ts";
 
 /** Each key adds to the program's inventories, so the client creates few of them while the leader stays the same. */
 const KEY_INTERVAL_MS = 10_000;

@@ -1,6 +1,6 @@
 // The client's use of identity tokens. ../../claims/identityTokenClaim.ts judges the checks that it logs.
-import { bodyOf } from "./caller";
-import { reachLeader, type Connection } from "./leader";
+import { bodyOf } from "./caller.ts";
+import { reachLeader, type Connection } from "./leader.ts";
 
 /** What a leader has answered in one round. It contains no token. */
 export interface IdentityCheck {

@@ -1,4 +1,4 @@
-import { bodyOf, type Caller } from "./caller";
+import { bodyOf, type Caller } from "./caller.ts";
 
 /** Stands for the leader while the server is on file storage, which has none. */
 export const FILE_SERVER = "the server on file storage";

@@ -14,12 +14,12 @@ import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { parseArgs } from "node:util";
-import { Caller, type Answer } from "./caller";
-import { isAcknowledged, MARK, plannedChanges, requestOf } from "./changes";
-import { Encrypter } from "./encryption";
-import { IdentityTokenHolder } from "./identityToken";
-import { followIngress } from "./ingress";
-import { withRetries } from "./retries";
+import { Caller, type Answer } from "./caller.ts";
+import { isAcknowledged, MARK, plannedChanges, requestOf } from "./changes.ts";
+import { Encrypter } from "./encryption.ts";
+import { IdentityTokenHolder } from "./identityToken.ts";
+import { followIngress } from "./ingress.ts";
+import { withRetries } from "./retries.ts";
 
 /**
  * Limit for concurrent requests. It is high because each request may last for three timeouts and two waits

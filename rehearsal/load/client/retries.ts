@@ -1,6 +1,6 @@
 // Imitates the default retries and redirects of OpenBao's Go client, which the CSI provider and most
 // operators use.
-import type { Answer } from "./caller";
+import type { Answer } from "./caller.ts";
 
 const TRIES = 3;
 /**

@@ -1,14 +1,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { applicationsIn, REFRESH } from "../../objects/gitOps";
-import { ignoreStatus } from "../../objects/requests";
-import { ManagedObjects, resourceKey, type ManagedObject, type ResourceRef } from "./managedObjects";
-import { renderSource, resolveRevision, type GitSource } from "./renderSource";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { applicationsIn, REFRESH } from "../../objects/gitOps.ts";
+import { ignoreStatus } from "../../objects/requests.ts";
+import { ManagedObjects, resourceKey, type ManagedObject, type ResourceRef } from "./managedObjects.ts";
+import { renderSource, resolveRevision, type GitSource } from "./renderSource.ts";
 
 /** The folder with the CRDs, which the real Argo CD gets, too. */
-export const DEFINITIONS_FOLDER = __dirname;
+export const DEFINITIONS_FOLDER = import.meta.dirname;
 
 const POLL_INTERVAL_MS = 250;
 /** How often an Application is compared if nobody asks for it. */

@@ -1,7 +1,7 @@
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { KubeTransport } from "../../../components/cluster/kubeTransport";
-import { differs } from "../helmController/detectDrift";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { KubeTransport } from "../../../components/cluster/kubeTransport.ts";
+import { differs } from "../helmController/detectDrift.ts";
 
 /** An object as an Application names it in its status and in a selective sync. */
 export interface ResourceRef {

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { run } from "../../cluster/run";
-import { toolPath } from "../../tools/tools";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { run } from "../../cluster/run.ts";
+import { toolPath } from "../../tools/tools.ts";
 
 /** The source of an Application: a folder with a Helm chart, in a Git repository on this machine. */
 export interface GitSource {

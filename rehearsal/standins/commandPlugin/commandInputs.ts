@@ -1,4 +1,4 @@
-import { isObject, reveal, UNKNOWN, type WireObject, type WireValue } from "./wireValues";
+import { isObject, reveal, UNKNOWN, type WireObject, type WireValue } from "./wireValues.ts";
 
 /** Which streams of the command are shown while it runs. */
 export type Logging = "stdout" | "stderr" | "stdoutAndStderr" | "none";

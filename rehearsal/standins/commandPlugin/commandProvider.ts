@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { inputFaults, inputNames, readInputs, type InputFault } from "./commandInputs";
-import { inputChanges, type PropertyChange } from "./propertyDiff";
-import { runCommand, type CommandOutputs } from "./runCommand";
-import { reveal, UNKNOWN, type WireObject } from "./wireValues";
+import { inputFaults, inputNames, readInputs, type InputFault } from "./commandInputs.ts";
+import { inputChanges, type PropertyChange } from "./propertyDiff.ts";
+import { runCommand, type CommandOutputs } from "./runCommand.ts";
+import { reveal, UNKNOWN, type WireObject } from "./wireValues.ts";
 
 /** The one resource type that the stand-in serves. */
 const COMMAND_TYPE = "command:local:Command";

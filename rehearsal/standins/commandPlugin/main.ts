@@ -3,9 +3,9 @@
 // program prints the port on which it listens.
 import * as grpc from "@grpc/grpc-js";
 import { readFileSync } from "node:fs";
-import { Engine } from "./engine";
-import { refuseCommands, runningCommands, signalCommands } from "./runCommand";
-import { makeServer } from "./server";
+import { Engine } from "./engine.ts";
+import { refuseCommands, runningCommands, signalCommands } from "./runCommand.ts";
+import { makeServer } from "./server.ts";
 
 // The engine kills a plugin that does not exit within 5 s, so the running commands must be stopped sooner
 // than that.

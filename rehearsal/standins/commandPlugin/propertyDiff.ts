@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { isObject, isSecret, type WireObject, type WireValue } from "./wireValues";
+import { isObject, isSecret, type WireObject, type WireValue } from "./wireValues.ts";
 
 /** One changed property: its path in Pulumi's notation, and the kind of change. */
 export interface PropertyChange {

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { StringDecoder } from "node:string_decoder";
-import type { CommandInputs } from "./commandInputs";
+import type { CommandInputs } from "./commandInputs.ts";
 
 /** The output of a finished command. The final line break of each stream is removed. */
 export interface CommandOutputs {

@@ -1,13 +1,13 @@
 import * as grpc from "@grpc/grpc-js";
-import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
-import * as rpc from "@pulumi/pulumi/proto/provider_pb";
-import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
-import { Empty } from "google-protobuf/google/protobuf/empty_pb";
-import { Struct, type JavaScriptValue } from "google-protobuf/google/protobuf/struct_pb";
-import * as provider from "./commandProvider";
-import type { Engine } from "./engine";
-import type { PropertyChange } from "./propertyDiff";
-import type { WireObject } from "./wireValues";
+import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb.js";
+import * as rpc from "@pulumi/pulumi/proto/provider_pb.js";
+import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb.js";
+import { Empty } from "google-protobuf/google/protobuf/empty_pb.js";
+import { Struct, type JavaScriptValue } from "google-protobuf/google/protobuf/struct_pb.js";
+import * as provider from "./commandProvider.ts";
+import type { Engine } from "./engine.ts";
+import type { PropertyChange } from "./propertyDiff.ts";
+import type { WireObject } from "./wireValues.ts";
 
 const VERSION = "1.2.1";
 

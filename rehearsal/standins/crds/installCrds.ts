@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ApiextensionsV1Api, KubeConfig, V1CustomResourceDefinition } from "@kubernetes/client-node";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
-import { OWN_LABELS } from "../../objects/namespaces";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel.ts";
+import { OWN_LABELS } from "../../objects/namespaces.ts";
 
 const establishedMs = 20_000;
 const pollMs = 100;
@@ -17,7 +17,7 @@ const DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
  * @returns the names of the definitions that were created
  * @throws Error if a definition is not established in time
  */
-export async function installCrds(config: KubeConfig, folder = __dirname): Promise<string[]> {
+export async function installCrds(config: KubeConfig, folder = import.meta.dirname): Promise<string[]> {
   // Import the client library lazily. It takes a second to load, and most importers of this file never call
   // this function.
   const { ApiException, ApiextensionsV1Api, loadYaml } = await import("@kubernetes/client-node");

@@ -1,5 +1,5 @@
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { CLIENT_LABEL, LOAD_NAMESPACE, programSpec } from "../../objects/clientObjects";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { CLIENT_LABEL, LOAD_NAMESPACE, programSpec } from "../../objects/clientObjects.ts";
 
 /** The name of the stand-in operator's pod, ServiceAccount, Role and RoleBinding. */
 export const OPERATOR = "external-secrets";

@@ -1,16 +1,16 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { unexpected } from "../../../components/openbao/openBaoStatus";
-import { placeProgram } from "../../cluster/placeProgram";
-import { LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../objects/clientObjects";
-import { openBaoImage, type SourceNames } from "../../objects/names";
-import { serviceAddress } from "../../objects/namespaces";
-import { installCrds } from "../crds/installCrds";
-import { accountObjects, operatorPod, OPERATOR, SAMPLE, SAMPLE_KEY, sampleObjects } from "./objects";
-import { withServer } from "../../cluster/servers";
-import { ignoreStatus } from "../../objects/requests";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { unexpected } from "../../../components/openbao/openBaoStatus.ts";
+import { placeProgram } from "../../cluster/placeProgram.ts";
+import { LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../objects/clientObjects.ts";
+import { openBaoImage, type SourceNames } from "../../objects/names.ts";
+import { serviceAddress } from "../../objects/namespaces.ts";
+import { installCrds } from "../crds/installCrds.ts";
+import { accountObjects, operatorPod, OPERATOR, SAMPLE, SAMPLE_KEY, sampleObjects } from "./objects.ts";
+import { withServer } from "../../cluster/servers.ts";
+import { ignoreStatus } from "../../objects/requests.ts";
 
 const SYNC_SECONDS = 120;
 
@@ -27,10 +27,10 @@ export async function startExternalSecrets(
   names: SourceNames,
   image = openBaoImage(),
 ): Promise<typeof SAMPLE> {
-  await installCrds(kube.config, join(__dirname, "crds"));
+  await installCrds(kube.config, join(import.meta.dirname, "crds"));
   const value = randomBytes(16).toString("hex");
   await writeEntry(kube, names, value);
-  const parts = await placeProgram(kube, join(__dirname, "controller"), OPERATOR);
+  const parts = await placeProgram(kube, join(import.meta.dirname, "controller"), OPERATOR);
   for (const [collection, object] of [
     ...accountObjects(),
     ...sampleObjects(await serviceAddress(kube, names)),

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import type { ClusterAccess } from "./clusterAccess";
-import type { HelmRelease } from "./helmRelease";
+import type { ClusterAccess } from "./clusterAccess.ts";
+import type { HelmRelease } from "./helmRelease.ts";
 
 export interface Chart {
   dir: string;

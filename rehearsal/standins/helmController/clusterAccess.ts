@@ -8,8 +8,8 @@ import {
   setHeaderOptions,
   type KubeConfig,
 } from "@kubernetes/client-node";
-import type { ReadData } from "./composeValues";
-import { helmReleaseApi, type HelmRelease, type HelmReleaseStatus } from "./helmRelease";
+import type { ReadData } from "./composeValues.ts";
+import { helmReleaseApi, type HelmRelease, type HelmReleaseStatus } from "./helmRelease.ts";
 
 const mergePatch = setHeaderOptions("Content-Type", PatchStrategy.MergePatch);
 

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { parse } from "yaml";
-import type { ValuesReference } from "./helmRelease";
+import type { ValuesReference } from "./helmRelease.ts";
 
 export type Values = Record<string, unknown>;
 

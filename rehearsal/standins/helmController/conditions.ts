@@ -1,4 +1,4 @@
-import type { HelmReleaseStatus, Condition } from "./helmRelease";
+import type { HelmReleaseStatus, Condition } from "./helmRelease.ts";
 
 const longestMessage = 8000;
 

@@ -4,7 +4,7 @@ import {
   type HelmReleaseSpec,
   type HelmReleaseStatus,
   type Snapshot,
-} from "./helmRelease";
+} from "./helmRelease.ts";
 
 /** The state of a release in Helm's storage, compared with the desired state in the HelmRelease. */
 export type ReleaseState = "absent" | "locked" | "unmanaged" | "failed" | "outOfSync" | "drifted" | "inSync";

@@ -1,5 +1,5 @@
 import type { KubernetesObject, KubernetesObjectApi } from "@kubernetes/client-node";
-import type { IgnoreRule } from "./helmRelease";
+import type { IgnoreRule } from "./helmRelease.ts";
 
 type Json = Record<string, unknown>;
 

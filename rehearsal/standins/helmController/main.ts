@@ -12,11 +12,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
-import { ClusterAccess } from "./clusterAccess";
-import { reconcileRelease } from "./reconcileRelease";
-import { ReleaseQueue } from "./releaseQueue";
-import { Helm } from "./runHelm";
-import { watchHelmReleases } from "./watchHelmReleases";
+import { ClusterAccess } from "./clusterAccess.ts";
+import { reconcileRelease } from "./reconcileRelease.ts";
+import { ReleaseQueue } from "./releaseQueue.ts";
+import { Helm } from "./runHelm.ts";
+import { watchHelmReleases } from "./watchHelmReleases.ts";
 
 function fromEnvironment(name: string): string {
   const value = process.env[name];

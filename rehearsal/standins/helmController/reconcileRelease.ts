@@ -1,7 +1,7 @@
-import { findChart } from "./chartFolder";
-import type { ClusterAccess } from "./clusterAccess";
-import { composeValues, valuesDigest, type Values } from "./composeValues";
-import { findCondition, removeCondition, setCondition } from "./conditions";
+import { findChart } from "./chartFolder.ts";
+import type { ClusterAccess } from "./clusterAccess.ts";
+import { composeValues, valuesDigest, type Values } from "./composeValues.ts";
+import { findCondition, removeCondition, setCondition } from "./conditions.ts";
 import {
   takeRequest,
   requestedAt,
@@ -11,9 +11,9 @@ import {
   targetChanged,
   type HelmRelease,
   type HelmReleaseStatus,
-} from "./helmRelease";
-import { Pass, type Outcome, type Tools } from "./releasePass";
-import { ReleaseStorage } from "./releaseStorage";
+} from "./helmRelease.ts";
+import { Pass, type Outcome, type Tools } from "./releasePass.ts";
+import { ReleaseStorage } from "./releaseStorage.ts";
 
 /**
  * When to reconcile again: after an exponential backoff (`retry`), after a fixed delay (`after`), or only

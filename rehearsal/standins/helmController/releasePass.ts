@@ -1,6 +1,6 @@
-import type { Chart } from "./chartFolder";
-import { valuesDigest, type Values } from "./composeValues";
-import { findCondition, removeCondition, setCondition, summarize } from "./conditions";
+import type { Chart } from "./chartFolder.ts";
+import { valuesDigest, type Values } from "./composeValues.ts";
+import { findCondition, removeCondition, setCondition, summarize } from "./conditions.ts";
 import {
   type Condition,
   actionTimeoutMs,
@@ -12,7 +12,7 @@ import {
   type HelmReleaseStatus,
   type Snapshot,
   takeRequest,
-} from "./helmRelease";
+} from "./helmRelease.ts";
 import {
   decideAction,
   kindOf,
@@ -22,11 +22,11 @@ import {
   truncateHistory,
   type Action,
   type ReleaseState,
-} from "./decideAction";
-import { detectDrift } from "./detectDrift";
-import { ReleaseStorage, snapshotOf, type StoredRelease } from "./releaseStorage";
-import { helmArguments, type Helm } from "./runHelm";
-import type { ClusterAccess } from "./clusterAccess";
+} from "./decideAction.ts";
+import { detectDrift } from "./detectDrift.ts";
+import { ReleaseStorage, snapshotOf, type StoredRelease } from "./releaseStorage.ts";
+import { helmArguments, type Helm } from "./runHelm.ts";
+import type { ClusterAccess } from "./clusterAccess.ts";
 
 export interface Tools {
   cluster: ClusterAccess;

@@ -1,5 +1,5 @@
-import { finalizer, type HelmRelease } from "./helmRelease";
-import type { Next } from "./reconcileRelease";
+import { finalizer, type HelmRelease } from "./helmRelease.ts";
+import type { Next } from "./reconcileRelease.ts";
 
 const longestBackoffMs = 60_000;
 

@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { CoreV1Api, V1Secret } from "@kubernetes/client-node";
-import { valuesDigest } from "./composeValues";
-import type { Snapshot } from "./helmRelease";
+import { valuesDigest } from "./composeValues.ts";
+import type { Snapshot } from "./helmRelease.ts";
 
 /**
  * One revision of a release as Helm stores it in a Secret. Only the fields that this controller reads are

@@ -5,7 +5,7 @@ import {
   releaseNamespace,
   type ActionSpec,
   type HelmRelease,
-} from "./helmRelease";
+} from "./helmRelease.ts";
 
 const keptErrorBytes = 16_384;
 // Helm stops by itself when its own timeout expires. This extra time lets it clean up before it is

@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cacheDir } from "../../tools/cache";
-import { startedControllers, stopHelmController, until } from "../../cluster/standIns";
-import { nodeArguments } from "../../tools/ownPrograms";
+import { cacheDir } from "../../tools/cache.ts";
+import { startedControllers, stopHelmController, until } from "../../cluster/standIns.ts";
+import { nodeArguments } from "../../tools/ownPrograms.ts";
 
 export interface HelmControllerOptions {
   /** Path of the helm binary. */
@@ -31,7 +31,7 @@ export async function startHelmController(
   kubeconfig: string,
   {
     helm,
-    chartsDir = join(__dirname, "..", "chart"),
+    chartsDir = join(import.meta.dirname, "..", "chart"),
     stateDir = cacheDir("cluster", "helm-controller"),
   }: HelmControllerOptions,
 ): Promise<RunningHelmController> {
@@ -42,8 +42,7 @@ export async function startHelmController(
   rmSync(readyFile, { force: true });
   const log = openSync(logFile, "w", 0o600);
   const child = spawn(process.execPath, nodeArguments("standins/helmController/main"), {
-    // Node.js resolves tsx from the working directory, so use this folder rather than the caller's.
-    cwd: __dirname,
+    cwd: import.meta.dirname,
     detached: true,
     stdio: ["ignore", log, log],
     env: {

@@ -1,5 +1,5 @@
 import { CustomObjectsApi, Watch, type KubeConfig } from "@kubernetes/client-node";
-import { helmReleaseApi, type HelmRelease } from "./helmRelease";
+import { helmReleaseApi, type HelmRelease } from "./helmRelease.ts";
 
 interface HelmReleaseList {
   metadata: { resourceVersion: string };

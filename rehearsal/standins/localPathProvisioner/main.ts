@@ -11,12 +11,12 @@
 import { mkdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { V1PersistentVolume, V1PersistentVolumeClaim, V1StorageClass } from "@kubernetes/client-node";
-import { ApiError, ApiServer } from "../networkPolicy/apiServer";
-import { FollowedList } from "../networkPolicy/followedList";
-import { requiredEnv } from "../networkPolicy/requiredEnv";
-import { runFollower } from "../networkPolicy/runFollower";
-import { isDiscarded, volumeFor, wantsVolume } from "./volumeFor";
-import { makeVolumeFolder, removeVolumeFolder } from "./volumeFolder";
+import { ApiError, ApiServer } from "../networkPolicy/apiServer.ts";
+import { FollowedList } from "../networkPolicy/followedList.ts";
+import { requiredEnv } from "../networkPolicy/requiredEnv.ts";
+import { runFollower } from "../networkPolicy/runFollower.ts";
+import { isDiscarded, volumeFor, wantsVolume } from "./volumeFor.ts";
+import { makeVolumeFolder, removeVolumeFolder } from "./volumeFolder.ts";
 
 const volumesPath = "/api/v1/persistentvolumes";
 

@@ -6,8 +6,8 @@ import type {
   V1NetworkPolicyPort,
   V1Pod,
 } from "@kubernetes/client-node";
-import { cutRanges, mergeRanges, parseCidr, parseIPv4, type Range } from "./ranges";
-import { selectorMatches } from "./selectorMatches";
+import { cutRanges, mergeRanges, parseCidr, parseIPv4, type Range } from "./ranges.ts";
+import { selectorMatches } from "./selectorMatches.ts";
 
 export type Direction = "ingress" | "egress";
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { KubernetesListObject, KubernetesObject } from "@kubernetes/client-node";
-import type { ApiServer } from "./apiServer";
-import type { Followed } from "./runFollower";
+import type { ApiServer } from "./apiServer.ts";
+import type { Followed } from "./runFollower.ts";
 
 /**
  * The API server is asked to end each watch after this time, so that a dead connection can be distinguished

@@ -1,5 +1,5 @@
 import type { V1Namespace, V1Pod } from "@kubernetes/client-node";
-import type { Followed } from "./runFollower";
+import type { Followed } from "./runFollower.ts";
 
 /** The annotation of a namespace that says how many seconds late the policies apply to its new pods. */
 export const DELAY_ANNOTATION = "openbao-raft-migration/policy-delay-seconds";

@@ -11,14 +11,14 @@
  */
 import { setPriority } from "node:os";
 import type { V1Namespace, V1NetworkPolicy, V1Pod } from "@kubernetes/client-node";
-import { ApiServer } from "./apiServer";
-import { EarlyAddresses } from "./earlyAddresses";
-import { Enforcer } from "./enforcer";
-import { FollowedList } from "./followedList";
-import { LatePods } from "./latePods";
-import { requiredEnv } from "./requiredEnv";
-import { rulesetFor } from "./rulesetFor";
-import { runFollower } from "./runFollower";
+import { ApiServer } from "./apiServer.ts";
+import { EarlyAddresses } from "./earlyAddresses.ts";
+import { Enforcer } from "./enforcer.ts";
+import { FollowedList } from "./followedList.ts";
+import { LatePods } from "./latePods.ts";
+import { requiredEnv } from "./requiredEnv.ts";
+import { rulesetFor } from "./rulesetFor.ts";
+import { runFollower } from "./runFollower.ts";
 
 function parseNetns(value: string): Enforcer[] {
   return value.split(",").map((entry) => {

@@ -1,6 +1,6 @@
 import type { V1Namespace, V1NetworkPolicy, V1Pod } from "@kubernetes/client-node";
-import { compilePolicies, type Direction, type DirectionRules, type PortMatch } from "./compilePolicies";
-import { formatIPv4, type Range } from "./ranges";
+import { compilePolicies, type Direction, type DirectionRules, type PortMatch } from "./compilePolicies.ts";
+import { formatIPv4, type Range } from "./ranges.ts";
 
 /** The name of the nftables table, in the inet family, that contains a node's rules. */
 const tableName = "obr-netpol";

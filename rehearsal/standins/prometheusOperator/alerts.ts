@@ -1,5 +1,5 @@
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { installCrds } from "../crds/installCrds";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { installCrds } from "../crds/installCrds.ts";
 
 /** The value of the migration's config key `alerts` in a rehearsal. */
 export const ALERTS_CONFIG = { enabled: true, labels: { release: "prometheus" } } as const;
@@ -9,5 +9,5 @@ export const ALERTS_CONFIG = { enabled: true, labels: { release: "prometheus" } 
  * evaluates the rules.
  */
 export async function acceptAlerts(kube: KubeClient): Promise<void> {
-  await installCrds(kube.config, __dirname);
+  await installCrds(kube.config, import.meta.dirname);
 }

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { proveTarget } from "../../../components/access/provenTarget";
-import { serverClient, statusClient } from "../../../components/access/serverClients";
-import { tlsSchema } from "../../../components/config/platformConfig";
-import { PortForward } from "../../../components/cluster/kubernetesLibrary";
-import { classifyFailure } from "../../../components/openbao/requestFailure";
-import { unseal } from "../../../components/openbao/openBaoStatus";
-import { restoreConnections, serveCluster } from "../../support/fakes/servedCluster";
-import { NS, ownedBy, standaloneFixture, UNSEAL_KEY } from "../../support/fixtures/gateFixture";
-import { TestCertificates } from "../../support/fixtures/testCertificates";
+import { proveTarget } from "../../../components/access/provenTarget.ts";
+import { serverClient, statusClient } from "../../../components/access/serverClients.ts";
+import { tlsSchema } from "../../../components/config/platformConfig.ts";
+import { PortForward } from "../../../components/cluster/kubernetesLibrary.ts";
+import { classifyFailure } from "../../../components/openbao/requestFailure.ts";
+import { unseal } from "../../../components/openbao/openBaoStatus.ts";
+import { restoreConnections, serveCluster } from "../../support/fakes/servedCluster.ts";
+import { NS, ownedBy, standaloneFixture, UNSEAL_KEY } from "../../support/fixtures/gateFixture.ts";
+import { TestCertificates } from "../../support/fixtures/testCertificates.ts";
 
 const SERVER = { namespace: "openbao", release: "openbao" };
 const [OURS, OUR_JOB] = [ownedBy("StatefulSet", "openbao"), ownedBy("Job", "trial", "started")];

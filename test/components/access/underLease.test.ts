@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import { proveTarget } from "../../../components/access/provenTarget";
-import { evenIfResumed, underLease } from "../../../components/access/underLease";
-import { leasePath, LeaseHeld } from "../../../components/cluster/lease";
-import { initOnce } from "../../../components/openbao/initOnce";
-import { streaming } from "../../../components/openbao/openBaoClient";
-import { whilePaused } from "../../../components/release/pause/pauseWatch";
-import type { AnyContext } from "../../../components/run/step";
-import { initPlace } from "../../../components/server/emptyStore";
-import { withContexts } from "../../../components/steps/runStep";
-import { intercepted } from "../../support/fakes/fakeOpenBao";
-import { pausedOnRaft, POD, PODS, RAFT_VALUES, RELEASE } from "../../support/fixtures/stepContext";
-import { refuses } from "../../support/refuses";
-import { KubeError } from "../../../components/cluster/kubeClient";
-import { applyOnce } from "../../../components/release/flux/fluxApply";
+import { proveTarget } from "../../../components/access/provenTarget.ts";
+import { evenIfResumed, underLease } from "../../../components/access/underLease.ts";
+import { leasePath, LeaseHeld } from "../../../components/cluster/lease.ts";
+import { initOnce } from "../../../components/openbao/initOnce.ts";
+import { streaming } from "../../../components/openbao/openBaoClient.ts";
+import { whilePaused } from "../../../components/release/pause/pauseWatch.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { initPlace } from "../../../components/server/emptyStore.ts";
+import { withContexts } from "../../../components/steps/runStep.ts";
+import { intercepted } from "../../support/fakes/fakeOpenBao.ts";
+import { pausedOnRaft, POD, PODS, RAFT_VALUES, RELEASE } from "../../support/fixtures/stepContext.ts";
+import { refuses } from "../../support/refuses.ts";
+import { KubeError } from "../../../components/cluster/kubeClient.ts";
+import { applyOnce } from "../../../components/release/flux/fluxApply.ts";
 
 const WRITES: Record<string, (ctx: AnyContext) => Promise<unknown>> = {
   create: ({ kube }) => kube.create(PODS, { metadata: { name: "new" } }),

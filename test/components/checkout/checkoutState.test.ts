@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type LandPlan, land } from "../../../components/checkout/landing";
-import { HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles";
-import { LandingCheckout } from "../../support/fixtures/landingCheckout";
-import { rejection } from "../../support/refuses";
-import { printed } from "../../support/printed";
+import { type LandPlan, land } from "../../../components/checkout/landing.ts";
+import { HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles.ts";
+import { LandingCheckout } from "../../support/fixtures/landingCheckout.ts";
+import { rejection } from "../../support/refuses.ts";
+import { printed } from "../../support/printed.ts";
 
 describe("stage land refuses an unsafe Git checkout and leaves it unchanged (F69)", () => {
   let made: LandingCheckout;

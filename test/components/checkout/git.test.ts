@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { execFileSync } from "node:child_process";
-import { type LandPlan, land } from "../../../components/checkout/landing";
-import { pushBranch, gitErrorText } from "../../../components/checkout/git";
-import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout";
+import { type LandPlan, land } from "../../../components/checkout/landing.ts";
+import { pushBranch, gitErrorText } from "../../../components/checkout/git.ts";
+import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout.ts";
 
 describe("the push of the migration's branch (F69)", () => {
   let made: LandingCheckout;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { helmReleaseEdit } from "../../../components/checkout/helmReleaseEdit";
-import { renderValues } from "../../../components/checkout/renderedValues";
-import { variablesEdit } from "../../../components/checkout/variablesEdit";
-import { raftConfig } from "../../../components/openbao/config/raftConfig";
-import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles";
+import { helmReleaseEdit } from "../../../components/checkout/helmReleaseEdit.ts";
+import { renderValues } from "../../../components/checkout/renderedValues.ts";
+import { variablesEdit } from "../../../components/checkout/variablesEdit.ts";
+import { raftConfig } from "../../../components/openbao/config/raftConfig.ts";
+import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles.ts";
 
 const OPTIONS = {
   file: "k8s/helm-release.yaml",

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync, readFileSync, rmSync, unlinkSync, symlinkSync, existsSync } from "node:fs";
 import { join, dirname } from "node:path";
 import { parse } from "yaml";
-import { type LandPlan, land, foreignChanges } from "../../../components/checkout/landing";
+import { type LandPlan, land, foreignChanges } from "../../../components/checkout/landing.ts";
 import {
   VARIABLES_FILE,
   HELM_RELEASE_FILE,
   RAFT_POLICY_FILE,
   REPLICA_FLOOR_FILE,
-} from "../../../rehearsal/source/platformFiles";
-import { type Direction, networkPolicyObject } from "../../../components/cluster/raftPolicyObjects";
-import { kustomizationOf } from "../../../components/checkout/networkPolicyEdit";
-import { RECORD_CALLS, armFailpoint, FAILPOINT } from "../../../components/cluster/failpoint";
-import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout";
-import { parseRecord } from "../../faults/chooseFaults";
+} from "../../../rehearsal/source/platformFiles.ts";
+import { type Direction, networkPolicyObject } from "../../../components/cluster/raftPolicyObjects.ts";
+import { kustomizationOf } from "../../../components/checkout/networkPolicyEdit.ts";
+import { RECORD_CALLS, armFailpoint, FAILPOINT } from "../../../components/cluster/failpoint.ts";
+import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout.ts";
+import { parseRecord } from "../../faults/chooseFaults.ts";
 
 const STEP = "land-git";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { writeFileSync, readFileSync, rmSync, symlinkSync, lstatSync, cpSync } from "node:fs";
 import { join, dirname, basename } from "node:path";
-import { type LandPlan, land, foreignChanges } from "../../../components/checkout/landing";
-import { VARIABLES_FILE, HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles";
-import { LandingCheckout } from "../../support/fixtures/landingCheckout";
+import { type LandPlan, land, foreignChanges } from "../../../components/checkout/landing.ts";
+import { VARIABLES_FILE, HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles.ts";
+import { LandingCheckout } from "../../support/fixtures/landingCheckout.ts";
 
 describe("stage land with uncommitted changes in the working tree (F69)", () => {
   let made: LandingCheckout;

@@ -3,9 +3,9 @@ import {
   type Direction,
   networkPolicyObject,
   ciliumPolicyObject,
-} from "../../../components/cluster/raftPolicyObjects";
-import { livePolicies } from "../../../components/checkout/livePolicies";
-import { FakeKube } from "../../support/fakes/fakeKube";
+} from "../../../components/cluster/raftPolicyObjects.ts";
+import { livePolicies } from "../../../components/checkout/livePolicies.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
 
 const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies/openbao-raft";
 const NETPOL = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft";

@@ -4,9 +4,9 @@ import {
   type Direction,
   networkPolicyObject,
   ciliumPolicyObject,
-} from "../../../components/cluster/raftPolicyObjects";
-import { LandRefusal } from "../../../components/run/landRefusal";
-import { networkPolicyEdit } from "../../../components/checkout/networkPolicyEdit";
+} from "../../../components/cluster/raftPolicyObjects.ts";
+import { LandRefusal } from "../../../components/run/landRefusal.ts";
+import { networkPolicyEdit } from "../../../components/checkout/networkPolicyEdit.ts";
 
 const USERS = "# theirs\nkind: NetworkPolicy\nmetadata:\n  name: default-deny\n";
 const KUSTOMIZATION = "# ours\nresources:\n  - a.yaml # first\n\n# the end\n";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { parse, parseAllDocuments } from "yaml";
-import { applicationEdit, valuesFileEdit } from "../../../components/checkout/overrideEdit";
-import { at } from "../../../components/cluster/fields";
-import type { ValuesOverride } from "../../../components/release/landing";
-import { raftLayer } from "../../../components/release/values/raftLayer";
+import { applicationEdit, valuesFileEdit } from "../../../components/checkout/overrideEdit.ts";
+import { at } from "../../../components/cluster/fields.ts";
+import type { ValuesOverride } from "../../../components/release/landing.ts";
+import { raftLayer } from "../../../components/release/values/raftLayer.ts";
 
 const values = raftLayer('storage "raft" {\n  path = "/openbao/data"\n}\n', "argocd");
 const override = (more: Partial<ValuesOverride> = {}): ValuesOverride => ({

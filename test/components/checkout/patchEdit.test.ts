@@ -3,14 +3,14 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { parse, stringify } from "yaml";
-import { valuesAt } from "../../../components/checkout/committedValues";
-import { land, type LandPlan } from "../../../components/checkout/landing";
-import { patchEdit } from "../../../components/checkout/patchEdit";
-import { at } from "../../../components/cluster/fields";
-import { editedValues, hardenedValues } from "../../../components/openbao/config/hardenedValues";
-import { merged } from "../../../components/release/values/mergeValues";
-import { BASE, overlayRepository, SERVER } from "../../support/fixtures/overlayRepository";
-import { tempFolder } from "../../support/tempFolder";
+import { valuesAt } from "../../../components/checkout/committedValues.ts";
+import { land, type LandPlan } from "../../../components/checkout/landing.ts";
+import { patchEdit } from "../../../components/checkout/patchEdit.ts";
+import { at } from "../../../components/cluster/fields.ts";
+import { editedValues, hardenedValues } from "../../../components/openbao/config/hardenedValues.ts";
+import { merged } from "../../../components/release/values/mergeValues.ts";
+import { BASE, overlayRepository, SERVER } from "../../support/fixtures/overlayRepository.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const PATCH = "apps/staging/raft.yaml";
 const OVERLAY = "apps/staging/kustomization.yaml";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { pullRequestText, type PullRequest } from "../../../components/checkout/pullRequest";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { pullRequestText, type PullRequest } from "../../../components/checkout/pullRequest.ts";
 
 const entry = (
   step: string,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { helmReleaseEdit } from "../../../components/checkout/helmReleaseEdit";
-import { raftConfig } from "../../../components/openbao/config/raftConfig";
+import { helmReleaseEdit } from "../../../components/checkout/helmReleaseEdit.ts";
+import { raftConfig } from "../../../components/openbao/config/raftConfig.ts";
 
 const NAMES = { release: "openbao", namespace: "openbao", replicas: 3, keepsStore: true };
 const config =

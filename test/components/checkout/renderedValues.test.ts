@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { fluxSubstitute } from "../../../components/checkout/fluxSubstitute";
-import { variablesIn, renderValues, variablesOf } from "../../../components/checkout/renderedValues";
+import { fluxSubstitute } from "../../../components/checkout/fluxSubstitute.ts";
+import { variablesIn, renderValues, variablesOf } from "../../../components/checkout/renderedValues.ts";
 import {
   differenceLine,
   UNKNOWN,
   valueDifferences,
-} from "../../../components/release/values/valueDifferences";
-import { raftConfig } from "../../../components/openbao/config/raftConfig";
-import { standaloneConfig } from "../../../components/openbao/config/targetValues";
-import { raftLayer } from "../../../components/release/values/raftLayer";
-import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles";
-import { merged } from "../../../components/release/values/mergeValues";
-import { OWNED_VALUES } from "../../../components/chart/modes";
+} from "../../../components/release/values/valueDifferences.ts";
+import { raftConfig } from "../../../components/openbao/config/raftConfig.ts";
+import { standaloneConfig } from "../../../components/openbao/config/targetValues.ts";
+import { raftLayer } from "../../../components/release/values/raftLayer.ts";
+import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles.ts";
+import { merged } from "../../../components/release/values/mergeValues.ts";
+import { OWNED_VALUES } from "../../../components/chart/modes.ts";
 
 const FILES = { helmRelease: "hr.yaml", release: "openbao", namespace: "openbao" };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { LandRefusal } from "../../../components/run/landRefusal";
-import { replicaFloorEdit } from "../../../components/checkout/replicaFloorEdit";
+import { LandRefusal } from "../../../components/run/landRefusal.ts";
+import { replicaFloorEdit } from "../../../components/checkout/replicaFloorEdit.ts";
 
 const options = { file: "floor.yaml", namespace: "vault", release: "bao" };
 const floor = (text: string): string => replicaFloorEdit(text, options);

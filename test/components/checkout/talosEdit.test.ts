@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { parseAllDocuments } from "yaml";
-import { talosEdit } from "../../../components/checkout/talosEdit";
-import { LandRefusal } from "../../../components/run/landRefusal";
-import { networkRule } from "../../../components/checkout/talosRule";
+import { talosEdit } from "../../../components/checkout/talosEdit.ts";
+import { LandRefusal } from "../../../components/run/landRefusal.ts";
+import { networkRule } from "../../../components/checkout/talosRule.ts";
 
 const options = { file: "talos/patch.yaml", nodeSubnets: ["10.0.0.0/24"] };
 const EXISTING = `# the firewall of all nodes

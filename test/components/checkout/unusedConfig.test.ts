@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { helmReleaseEdit } from "../../../components/checkout/helmReleaseEdit";
-import { valuesFileEdit } from "../../../components/checkout/overrideEdit";
-import { removeStandaloneConfig } from "../../../components/checkout/unusedConfig";
-import { standaloneConfig } from "../../../components/openbao/config/targetValues";
-import { merged } from "../../../components/release/values/mergeValues";
-import { raftLayer } from "../../../components/release/values/raftLayer";
+import { helmReleaseEdit } from "../../../components/checkout/helmReleaseEdit.ts";
+import { valuesFileEdit } from "../../../components/checkout/overrideEdit.ts";
+import { removeStandaloneConfig } from "../../../components/checkout/unusedConfig.ts";
+import { standaloneConfig } from "../../../components/openbao/config/targetValues.ts";
+import { merged } from "../../../components/release/values/mergeValues.ts";
+import { raftLayer } from "../../../components/release/values/raftLayer.ts";
 
 const REST =
   'listener "tcp" {\n  address = "[::]:8200"\n  tls_disable = 1\n}\nseal "transit" {\n  token = "x"\n}\n';

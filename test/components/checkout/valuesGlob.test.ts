@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { matchingValuesFiles } from "../../../components/checkout/valuesGlob";
-import { overlayRepository } from "../../support/fixtures/overlayRepository";
+import { matchingValuesFiles } from "../../../components/checkout/valuesGlob.ts";
+import { overlayRepository } from "../../support/fixtures/overlayRepository.ts";
 
 const NAMES = [
   ".dot.yaml",

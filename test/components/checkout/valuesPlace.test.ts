@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { valuesFileEdit } from "../../../components/checkout/overrideEdit";
-import { withLikeliestPlace } from "../../../components/checkout/valuesPlace";
-import { valuesSource } from "../../../components/release/argocd/valuesSource";
-import { helmApplication } from "../../support/fakes/fakeArgoCd";
-import { overlayRepository } from "../../support/fixtures/overlayRepository";
+import { valuesFileEdit } from "../../../components/checkout/overrideEdit.ts";
+import { withLikeliestPlace } from "../../../components/checkout/valuesPlace.ts";
+import { valuesSource } from "../../../components/release/argocd/valuesSource.ts";
+import { helmApplication } from "../../support/fakes/fakeArgoCd.ts";
+import { overlayRepository } from "../../support/fixtures/overlayRepository.ts";
 
 const values = { server: { ha: { replicas: 3 } } };
 

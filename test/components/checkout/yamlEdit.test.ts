@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { yamlEdit, type YamlEdit } from "../../../components/checkout/yamlEdit";
-import { plain, yamlFile } from "../../../components/checkout/yamlFile";
+import { yamlEdit, type YamlEdit } from "../../../components/checkout/yamlEdit.ts";
+import { plain, yamlFile } from "../../../components/checkout/yamlFile.ts";
 
 const edit = (source: string, ...edits: YamlEdit[]): string => yamlEdit(source, "a.yaml", 0, edits);
 const ENABLED = { path: ["server", "ha", "enabled"], value: true };

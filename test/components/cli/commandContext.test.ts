@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { screenLog } from "../../../components/cli/commandContext";
-import { PLACE } from "../../support/printed";
+import { screenLog } from "../../../components/cli/commandContext.ts";
+import { PLACE } from "../../support/printed.ts";
 
 describe("a command's request for key shares", () => {
   it("is shown only once and followed by the count of shares, even if the server has already received a share", () => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { rehearsalCluster, rehearseLike } from "../../../components/cli/localRehearsal";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
-import { INTERRUPTED, Interrupted } from "../../../components/cli/terminal";
+import { rehearsalCluster, rehearseLike } from "../../../components/cli/localRehearsal.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { INTERRUPTED, Interrupted } from "../../../components/cli/terminal.ts";
 
 describe("the kind of cluster that is chosen for a rehearsal on this machine", () => {
   keepEnvironment("PATH");

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { passphraseFor } from "../../../components/cli/passphrase";
-import { passphrasePath } from "../../../components/config/savedPassphrase";
-import type { StageArguments } from "../../../components/cli/stage/stageArguments";
-import { STAGE_EXIT, runStage } from "../../../components/cli/stage/stageRun";
-import { FakePulumi } from "../../support/fakes/fakePulumi";
-import { keepEnvironment } from "../../support/keptEnvironment";
+import { passphraseFor } from "../../../components/cli/passphrase.ts";
+import { passphrasePath } from "../../../components/config/savedPassphrase.ts";
+import type { StageArguments } from "../../../components/cli/stage/stageArguments.ts";
+import { STAGE_EXIT, runStage } from "../../../components/cli/stage/stageRun.ts";
+import { FakePulumi } from "../../support/fakes/fakePulumi.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
 
 const WANTED: StageArguments = { stack: "prod", stage: "backup", yes: false, json: false, verbose: false };
 

@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { GitFolder } from "../local/gitFolder";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { GitFolder } from "../local/gitFolder.ts";
 
 const CONFIG = {
   stage: "network",

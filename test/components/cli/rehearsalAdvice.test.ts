@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { rehearsalAdvice } from "../../../components/cli/rehearsalAdvice";
-import { readStatus } from "../../../components/cli/statusCommand";
-import { programDigest } from "../../../components/run/evidence/programDigest";
-import { evidence, PLAN } from "../../support/fixtures/evidenceBuilder";
-import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
-import { sealedInCutover, UNTIL_BACKUP, withJournal } from "../../support/fixtures/movedStates";
-import { tempFolder } from "../../support/tempFolder";
+import { rehearsalAdvice } from "../../../components/cli/rehearsalAdvice.ts";
+import { readStatus } from "../../../components/cli/statusCommand.ts";
+import { programDigest } from "../../../components/run/evidence/programDigest.ts";
+import { evidence, PLAN } from "../../support/fixtures/evidenceBuilder.ts";
+import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture.ts";
+import { sealedInCutover, UNTIL_BACKUP, withJournal } from "../../support/fixtures/movedStates.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const RECENT = "2026-11-24T08:30:00.000Z";
 

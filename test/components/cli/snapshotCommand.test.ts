@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { snapshotCommand } from "../../../components/cli/snapshotCommand";
-import { stackFile } from "../../../components/cli/stackFile";
-import { tempFolder } from "../../support/tempFolder";
+import { snapshotCommand } from "../../../components/cli/snapshotCommand.ts";
+import { stackFile } from "../../../components/cli/stackFile.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the command snapshot", () => {
   const start = process.cwd();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import { stackConfig, stackFile, stackValues } from "../../../components/cli/stackFile";
-import { parseConfig } from "../../../components/config/readConfig";
-import { tempFolder } from "../../support/tempFolder";
+import { stackConfig, stackFile, stackValues } from "../../../components/cli/stackFile.ts";
+import { parseConfig } from "../../../components/config/readConfig.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the config keys that a command needs", () => {
   const folder = tempFolder("stack-file");

@@ -3,11 +3,11 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readStatus } from "../../../components/cli/statusCommand";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { programVersion } from "../../../components/config/programVersion";
-import { statusJson } from "../../../components/gate/status/status";
-import { statusLines } from "../../../components/gate/status/statusText";
+import { readStatus } from "../../../components/cli/statusCommand.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { programVersion } from "../../../components/config/programVersion.ts";
+import { statusJson } from "../../../components/gate/status/status.ts";
+import { statusLines } from "../../../components/gate/status/statusText.ts";
 import {
   configOf,
   LEASE,
@@ -15,7 +15,7 @@ import {
   NS,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
+} from "../../support/fixtures/gateFixture.ts";
 import {
   landed,
   landedWith,
@@ -25,8 +25,8 @@ import {
   UNTIL_STOP,
   UNTIL_UNSEAL,
   withJournal,
-} from "../../support/fixtures/movedStates";
-import { tempFolder } from "../../support/tempFolder";
+} from "../../support/fixtures/movedStates.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const PEOPLE = { stage: "cutover", unseal: "people" };
 const UNSEAL = "  kubectl --context eu -n openbao exec -it openbao-0 -- bao operator unseal";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { useEnvironmentProxy } from "../../../components/cluster/environmentProxy";
-import { loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { tempFolder } from "../../support/tempFolder";
+import { useEnvironmentProxy } from "../../../components/cluster/environmentProxy.ts";
+import { loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const PROXY = "http://proxy:3128";
 

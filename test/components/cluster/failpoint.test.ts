@@ -9,11 +9,11 @@ import {
   parseFailpoint,
   REACHED,
   RECORD_CALLS,
-} from "../../../components/cluster/failpoint";
-import { mutatingOpenBao, OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
-import { KubeError } from "../../../components/cluster/kubeTransport";
-import { parseRecord } from "../../faults/chooseFaults";
-import { tempFolder } from "../../support/tempFolder";
+} from "../../../components/cluster/failpoint.ts";
+import { mutatingOpenBao, OpenBaoUnreachable } from "../../../components/openbao/openBaoClient.ts";
+import { KubeError } from "../../../components/cluster/kubeTransport.ts";
+import { parseRecord } from "../../faults/chooseFaults.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const JOB = "POST /apis/batch/v1/namespaces/openbao/jobs";
 

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { FIELD_MANAGER } from "../../../components/cluster/kubeClient";
-import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners";
-import { fieldChecks } from "../../../components/gate/deliveries/flux/fieldChecks";
-import { OpenBaoRelease } from "../../../components/stages/resources/openBaoRelease";
-import { ReplicaChange } from "../../../components/stages/resources/replicaChange";
-import { OWNERS_ANNOTATION, WRITTEN_FIELDS } from "../../../components/release/flux/fieldConflicts";
-import { managedBy } from "../../support/fakes/fakeFields";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { recordResources } from "../../support/program/recordResources";
+import { FIELD_MANAGER } from "../../../components/cluster/kubeClient.ts";
+import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners.ts";
+import { fieldChecks } from "../../../components/gate/deliveries/flux/fieldChecks.ts";
+import { OpenBaoRelease } from "../../../components/stages/resources/openBaoRelease.ts";
+import { ReplicaChange } from "../../../components/stages/resources/replicaChange.ts";
+import { OWNERS_ANNOTATION, WRITTEN_FIELDS } from "../../../components/release/flux/fieldConflicts.ts";
+import { managedBy } from "../../support/fakes/fakeFields.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { recordResources } from "../../support/program/recordResources.ts";
 import {
   configOf,
   raftFixture,
   RELEASE,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { OWNED_VALUES } from "../../../components/chart/modes";
+} from "../../support/fixtures/gateFixture.ts";
+import { OWNED_VALUES } from "../../../components/chart/modes.ts";
 
 const T0 = "2026-11-24T07:00:00Z";
 const T1 = "2026-11-24T08:30:00Z";

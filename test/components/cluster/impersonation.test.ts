@@ -3,11 +3,11 @@ import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { openPodSocket } from "../../../components/cluster/podSocket";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { listen } from "../../support/cleanUp";
-import { tempFolder } from "../../support/tempFolder";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { openPodSocket } from "../../../components/cluster/podSocket.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("a kubeconfig with user impersonation", () => {
   let folder: string;

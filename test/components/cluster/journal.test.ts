@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { Journal, JOURNAL_NAME, readJournal, isEntryOf, lastDone } from "../../../components/cluster/journal";
-import { KubeError } from "../../../components/cluster/kubeClient";
-import { programVersion } from "../../../components/config/programVersion";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { Journal, JOURNAL_NAME, readJournal, isEntryOf, lastDone } from "../../../components/cluster/journal.ts";
+import { KubeError } from "../../../components/cluster/kubeClient.ts";
+import { programVersion } from "../../../components/config/programVersion.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 const MAPS = "/api/v1/namespaces/openbao/configmaps";
 const PATH = `${MAPS}/${JOURNAL_NAME}`;

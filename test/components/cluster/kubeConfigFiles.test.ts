@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import type { RequestOptions } from "node:https";
 import { delimiter, join } from "node:path";
 import { inspect } from "node:util";
-import { loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the kubeconfig files in KUBECONFIG", () => {
   let folder: string;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:https";
-import { kubeClient } from "../../../components/cluster/kubeClient";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { openPodSocket } from "../../../components/cluster/podSocket";
-import { configOf } from "../../support/fakes/apiServer";
-import { TestCertificates } from "../../support/fixtures/testCertificates";
-import { listen } from "../../support/cleanUp";
+import { kubeClient } from "../../../components/cluster/kubeClient.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { openPodSocket } from "../../../components/cluster/podSocket.ts";
+import { configOf } from "../../support/fakes/apiServer.ts";
+import { TestCertificates } from "../../support/fixtures/testCertificates.ts";
+import { listen } from "../../support/cleanUp.ts";
 
 describe("the Kubernetes library that the steps load", () => {
   it("reads a kubeconfig", () => {

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } fro
 import os, { hostname } from "node:os";
 import { join } from "node:path";
 import { mock } from "node:test";
-import { KubeError } from "../../../components/cluster/kubeClient";
+import { KubeError } from "../../../components/cluster/kubeClient.ts";
 import {
   isDeadLocalProcess,
   LEASE_NAME,
@@ -12,11 +12,12 @@ import {
   withLease,
   type OwnedLease,
   type LeaseObject,
-} from "../../../components/cluster/lease";
-import { managedBy } from "../../support/fakes/fakeFields";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+} from "../../../components/cluster/lease.ts";
+import { managedBy } from "../../support/fakes/fakeFields.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
+import { syncBuiltinESMExports } from "node:module";
 
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/openbao/leases";
 const LEASE = `${LEASES}/${LEASE_NAME}`;
@@ -193,10 +194,12 @@ describe("the Lease that prevents two runs at the same time (F8, F9, F10)", () =
     os.userInfo = () => {
       throw new Error("uv_os_get_passwd returned ENOENT");
     };
+    syncBuiltinESMExports();
     try {
       assert.match(runIdentity(), new RegExp(`^${process.getuid?.()}@`));
     } finally {
       os.userInfo = userInfo;
+      syncBuiltinESMExports();
     }
   });
 

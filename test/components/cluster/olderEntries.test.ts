@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { hasReported, refusalIn } from "../../../components/cluster/olderEntries";
-import { verifiedByAct, type Step } from "../../../components/run/step";
-import { driftFacts, driftMessage } from "../../../components/steps/land/drift";
-import { runWithNext } from "../../../components/steps/runStep";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { hasReported, refusalIn } from "../../../components/cluster/olderEntries.ts";
+import { verifiedByAct, type Step } from "../../../components/run/step.ts";
+import { driftFacts, driftMessage } from "../../../components/steps/land/drift.ts";
+import { runWithNext } from "../../../components/steps/runStep.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 const DRIFTS = [
   { part: "objects", object: "Service openbao", field: "spec.type", how: "different" },

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { setImmediate as turn } from "node:timers/promises";
 import { once } from "node:events";
 import { PassThrough, type Duplex } from "node:stream";
-import { OpenBaoUnreachable, openBaoOver } from "../../../components/openbao/openBaoClient";
-import { PodSocket, streamAgent } from "../../../components/cluster/podSocket";
+import { OpenBaoUnreachable, openBaoOver } from "../../../components/openbao/openBaoClient.ts";
+import { PodSocket, streamAgent } from "../../../components/cluster/podSocket.ts";
 
 describe("a port-forward that fails before its caller listens for errors", () => {
   it("keeps the error for the caller, and does not crash the process (F11)", async () => {

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { textsAt } from "../../../components/cluster/fields";
-import { hookDelay, hookView } from "../../../components/cluster/postStartHook";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { unsealOnce } from "../../../rehearsal/source/sealValues";
+import { textsAt } from "../../../components/cluster/fields.ts";
+import { hookDelay, hookView } from "../../../components/cluster/postStartHook.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { unsealOnce } from "../../../rehearsal/source/sealValues.ts";
 
 const RELEASE = "rehearsal/source/platform/k8s/bases/infrastructure/controllers/openbao/helm-release.yaml";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { V1Probe } from "@kubernetes/client-node";
-import { readinessRejectsSealed } from "../../../components/cluster/readinessProbe";
+import { readinessRejectsSealed } from "../../../components/cluster/readinessProbe.ts";
 
 const rejects = (readinessProbe?: V1Probe) =>
   readinessRejectsSealed({ containers: [{ name: "openbao", readinessProbe }] });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { isRestartMarker, restartControllers } from "../../../components/cluster/restartMarkers";
+import { isRestartMarker, restartControllers } from "../../../components/cluster/restartMarkers.ts";
 
 const SHA1 = "da39a3ee5e6b4b0d3255bfef95601890afd80709";
 

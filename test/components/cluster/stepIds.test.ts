@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { isFollowerStep, isRollbackStep, lineOf, ordinalOf } from "../../../components/cluster/stepIds";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { MAX_REPLICAS } from "../../../components/config/raftClusterConfig";
-import { planSteps } from "../../../components/run/plan";
+import { isFollowerStep, isRollbackStep, lineOf, ordinalOf } from "../../../components/cluster/stepIds.ts";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { MAX_REPLICAS } from "../../../components/config/raftClusterConfig.ts";
+import { planSteps } from "../../../components/run/plan.ts";
 
 describe("the functions that classify step ids", () => {
   const steps = Object.values(MIGRATION_METHODS).flatMap((method) => planSteps(MAX_REPLICAS, method));

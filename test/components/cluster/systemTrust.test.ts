@@ -7,16 +7,16 @@ import * as https from "node:https";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
-import { KubeTransport } from "../../../components/cluster/kubeTransport";
-import type { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { openPodSocket } from "../../../components/cluster/podSocket";
-import { readTrustedCertificates } from "../../../components/cluster/systemTrust";
-import { listen } from "../../support/cleanUp";
-import { configOf } from "../../support/fakes/apiServer";
-import { TestCertificates } from "../../support/fixtures/testCertificates";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { KubeTransport } from "../../../components/cluster/kubeTransport.ts";
+import type { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { openPodSocket } from "../../../components/cluster/podSocket.ts";
+import { readTrustedCertificates } from "../../../components/cluster/systemTrust.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { configOf } from "../../support/fakes/apiServer.ts";
+import { TestCertificates } from "../../support/fixtures/testCertificates.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 describe("an API server whose CA is not in the kubeconfig", () => {
   keepEnvironment("SSL_CERT_FILE", "SSL_CERT_DIR", "NODE_EXTRA_CA_CERTS");

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { printed } from "../../support/printed";
-import { parseConfig } from "../../../config";
-import { MIGRATION_METHODS, METHOD_NAMES, type MethodName } from "../../../components/config/migrationMethod";
-import { coverage, covers } from "../../../components/openbao/inventory/coverage";
-import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig";
-import { planSteps, stepsForConfig } from "../../../components/run/plan";
-import { findStepFile } from "../../../components/steps/loadStep";
-import { reusableSpec } from "../../../components/steps/backup/reseedTemplates";
-import { planPartsOf } from "../../../components/gate/derived/planParts";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
+import { printed } from "../../support/printed.ts";
+import { parseConfig } from "../../../config.ts";
+import { MIGRATION_METHODS, METHOD_NAMES, type MethodName } from "../../../components/config/migrationMethod.ts";
+import { coverage, covers } from "../../../components/openbao/inventory/coverage.ts";
+import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig.ts";
+import { planSteps, stepsForConfig } from "../../../components/run/plan.ts";
+import { findStepFile } from "../../../components/steps/loadStep.ts";
+import { reusableSpec } from "../../../components/steps/backup/reseedTemplates.ts";
+import { planPartsOf } from "../../../components/gate/derived/planParts.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture.ts";
 
 function faults(values: Record<string, unknown>): string[] {
   const result = parseConfig({ stage: "network", ...values });

@@ -9,7 +9,7 @@ import {
   removeConfig,
   rollback,
   setConfig,
-} from "../../../components/config/commands";
+} from "../../../components/config/commands.ts";
 
 const PLACE = { stack: "prod", context: "eu", namespace: "vault", installed: true };
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../config";
+import { parseConfig } from "../../../config.ts";
 
 const shares = { pgpKeys: ["a.gpg", "b.gpg", "c.gpg"], needed: 2, file: "key-shares.txt" };
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../config";
-import { stepsForConfig } from "../../../components/run/plan";
-import { stepInput } from "../../support/fixtures/stepInputs";
-import { configOf } from "../../support/fixtures/gateFixture";
+import { parseConfig } from "../../../config.ts";
+import { stepsForConfig } from "../../../components/run/plan.ts";
+import { stepInput } from "../../support/fixtures/stepInputs.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
 
 const SEAL = { seal: { stanza: "seal.hcl" }, keepKeyIn: "key" };
 

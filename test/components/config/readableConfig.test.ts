@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { readableConfig } from "../../../components/config/readableConfig";
-import { parseConfig } from "../../../components/config/readConfig";
-import { findingLines, problemCount } from "../../../components/gate/findingLines";
-import { runGate } from "../../../components/gate/gate";
+import { readableConfig } from "../../../components/config/readableConfig.ts";
+import { parseConfig } from "../../../components/config/readConfig.ts";
+import { findingLines, problemCount } from "../../../components/gate/findingLines.ts";
+import { runGate } from "../../../components/gate/gate.ts";
 import {
   configOf,
   helmFixture,
@@ -10,8 +10,8 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   UNSEAL_KEY,
-} from "../../support/fixtures/gateFixture";
-import { printed } from "../../support/printed";
+} from "../../support/fixtures/gateFixture.ts";
+import { printed } from "../../support/printed.ts";
 
 const waiver = (check: string, expires = "2026-12-01") => ({ check, reason: "agreed", expires });
 const SOUND = {

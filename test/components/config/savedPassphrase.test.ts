@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { pulumi, setConfig, stackCommandLine } from "../../../components/config/commands";
-import { passphrasePath } from "../../../components/config/savedPassphrase";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { pulumi, setConfig, stackCommandLine } from "../../../components/config/commands.ts";
+import { passphrasePath } from "../../../components/config/savedPassphrase.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("a printed Pulumi command, if init has saved the passphrase", () => {
   keepEnvironment("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE");

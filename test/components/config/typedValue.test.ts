@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { printed } from "../../support/printed";
+import { printed } from "../../support/printed.ts";
 import { z } from "zod";
-import { parseConfig, plainConfig } from "../../../config";
-import { bareSchema } from "../../../components/config/configPath";
-import { configSchema, PROJECT } from "../../../components/config/configSchema";
-import { typedValue } from "../../../components/config/typedValue";
+import { parseConfig, plainConfig } from "../../../config.ts";
+import { bareSchema } from "../../../components/config/configPath.ts";
+import { configSchema, PROJECT } from "../../../components/config/configSchema.ts";
+import { typedValue } from "../../../components/config/typedValue.ts";
 
 type Path = readonly (string | number)[];
 

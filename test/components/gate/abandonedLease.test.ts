@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { outlastLease } from "../../../components/gate/abandonedLease";
-import { LEASE, standaloneFixture } from "../../support/fixtures/gateFixture";
+import { outlastLease } from "../../../components/gate/abandonedLease.ts";
+import { LEASE, standaloneFixture } from "../../support/fixtures/gateFixture.ts";
 
 async function withLease(renewTime: string) {
   const fixture = standaloneFixture();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { parseConfig } from "../../../config";
-import { runGate } from "../../../components/gate/gate";
-import { evaluate } from "../../../components/gate/evaluate";
-import { formatReport, reportJson } from "../../../components/gate/report";
-import type { OpenBaoReply } from "../../../components/openbao/openBaoClient";
-import { itInShares, propertyRuns } from "../../support/propertyRuns";
-import { hostileValue, HOSTILE_TEXTS, mutated } from "../../support/fixtures/hostileValues";
+import { parseConfig } from "../../../config.ts";
+import { runGate } from "../../../components/gate/gate.ts";
+import { evaluate } from "../../../components/gate/evaluate.ts";
+import { formatReport, reportJson } from "../../../components/gate/report.ts";
+import type { OpenBaoReply } from "../../../components/openbao/openBaoClient.ts";
+import { itInShares, propertyRuns } from "../../support/propertyRuns.ts";
+import { hostileValue, HOSTILE_TEXTS, mutated } from "../../support/fixtures/hostileValues.ts";
 import {
   configOf,
   raftFixture,
@@ -14,7 +14,7 @@ import {
   SECRET,
   standaloneFixture,
   UNSEAL_KEY,
-} from "../../support/fixtures/gateFixture";
+} from "../../support/fixtures/gateFixture.ts";
 
 const REPORT_BOUND = 200_000;
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { parseConfig, type ConfigResult } from "../../../config";
-import type { MigrationConfig } from "../../../components/config/configSchema";
-import { fail } from "../../../components/gate/checks/check";
-import { checks } from "../../../components/gate/checks/checks";
-import { assertGate, runGate } from "../../../components/gate/gate";
-import { evaluate } from "../../../components/gate/evaluate";
-import { readClusterState } from "../../../components/gate/read/clusterState";
-import { keyFingerprint } from "../../../components/openbao/keys/proveKey";
-import { blocks, formatReport, reportJson } from "../../../components/gate/report";
+import { parseConfig, type ConfigResult } from "../../../config.ts";
+import type { MigrationConfig } from "../../../components/config/configSchema.ts";
+import { fail } from "../../../components/gate/checks/check.ts";
+import { checks } from "../../../components/gate/checks/checks.ts";
+import { assertGate, runGate } from "../../../components/gate/gate.ts";
+import { evaluate } from "../../../components/gate/evaluate.ts";
+import { readClusterState } from "../../../components/gate/read/clusterState.ts";
+import { keyFingerprint } from "../../../components/openbao/keys/proveKey.ts";
+import { blocks, formatReport, reportJson } from "../../../components/gate/report.ts";
 import {
   configOf,
   journalled,
@@ -21,8 +21,8 @@ import {
   STATEFUL_SET,
   UNSEAL_KEY,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { simulateTime } from "../../support/simulatedTime";
+} from "../../support/fixtures/gateFixture.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 const ok = (config: MigrationConfig): ConfigResult => ({ ok: true, config });
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../components/config/readConfig";
-import { runGate } from "../../../components/gate/gate";
-import { formatReport } from "../../../components/gate/report";
-import { placeOf, statusOf } from "../../../components/gate/status/status";
+import { parseConfig } from "../../../components/config/readConfig.ts";
+import { runGate } from "../../../components/gate/gate.ts";
+import { formatReport } from "../../../components/gate/report.ts";
+import { placeOf, statusOf } from "../../../components/gate/status/status.ts";
 import {
   helmFixture,
   inProduction,
@@ -11,8 +11,8 @@ import {
   SECRET,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { sealedInCutover } from "../../support/fixtures/movedStates";
+} from "../../support/fixtures/gateFixture.ts";
+import { sealedInCutover } from "../../support/fixtures/movedStates.ts";
 
 const TARGET = { stack: "prod", context: "eu" };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { findingLines } from "../../../components/gate/findingLines";
-import { blocks, formatReport, reportJson } from "../../../components/gate/report";
-import { PAUSED_ANNOTATION } from "../../../components/release/release";
+import { findingLines } from "../../../components/gate/findingLines.ts";
+import { blocks, formatReport, reportJson } from "../../../components/gate/report.ts";
+import { PAUSED_ANNOTATION } from "../../../components/release/release.ts";
 import {
   configOf,
   JOURNAL,
@@ -12,10 +12,10 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { previewProgram } from "../../support/program/previewError";
-import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
-import { setConfig } from "../../../components/config/commands";
+} from "../../support/fixtures/gateFixture.ts";
+import { previewProgram } from "../../support/program/previewError.ts";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel.ts";
+import { setConfig } from "../../../components/config/commands.ts";
 
 async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
   return fixture.gate(configOf(values));

@@ -1,9 +1,9 @@
 import { readdirSync, chownSync, statSync, chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScripts/jobScript";
-import { breakAuditPath } from "../../faults/inject/volumes";
-import { needs } from "../../support/needs";
+import { JobScript } from "../../support/jobScripts/jobScript.ts";
+import { breakAuditPath } from "../../faults/inject/volumes.ts";
+import { needs } from "../../support/needs.ts";
 
 /** File modes do not restrict root, so the script runs as another user if the tests run as root. */
 const NOBODY = process.getuid?.() === 0 ? { uid: 65534 } : {};

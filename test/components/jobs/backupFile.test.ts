@@ -5,19 +5,19 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { connect, type Socket } from "node:net";
 import { dirname, join } from "node:path";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { readJobScripts } from "../../../components/jobs/jobFiles";
-import { backupFileJob } from "../../../components/jobs/stepJobs";
-import { archiveProblem } from "../../../components/openbao/backupArchive";
-import { announcedSender, receiveArchive } from "../../../components/openbao/backupDownload";
-import { until } from "../../../components/run/until";
-import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "../../../rehearsal/cluster/ubiPrograms";
-import { freePort } from "../../../rehearsal/tools/freePort";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { commandsOf } from "../../support/newUser/documentedCommands";
-import { toolsOf } from "../../support/jobScripts/jobScript";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { readJobScripts } from "../../../components/jobs/jobFiles.ts";
+import { backupFileJob } from "../../../components/jobs/stepJobs.ts";
+import { archiveProblem } from "../../../components/openbao/backupArchive.ts";
+import { announcedSender, receiveArchive } from "../../../components/openbao/backupDownload.ts";
+import { until } from "../../../components/run/until.ts";
+import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "../../../rehearsal/cluster/ubiPrograms.ts";
+import { freePort } from "../../../rehearsal/tools/freePort.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
+import { commandsOf } from "../../support/newUser/documentedCommands.ts";
+import { toolsOf } from "../../support/jobScripts/jobScript.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 /** The names and sizes include those at the limits of a tar header and of a block. */
 const ENTRIES: Readonly<Record<string, string>> = {

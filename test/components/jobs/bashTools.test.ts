@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import type { Step } from "../../../components/run/step";
-import { carry } from "../../../components/steps/cutover/carry";
-import { fileCopy } from "../../../components/steps/backup/fileCopy";
-import { setAside } from "../../../components/steps/cutover/setAside";
-import { COPYING_BAO, JobScript, toolsOf, type Tools } from "../../support/jobScripts/jobScript";
-import { jobsEnd } from "../../support/fakes/jobsEnd";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { needs } from "../../support/needs";
+import type { Step } from "../../../components/run/step.ts";
+import { carry } from "../../../components/steps/cutover/carry.ts";
+import { fileCopy } from "../../../components/steps/backup/fileCopy.ts";
+import { setAside } from "../../../components/steps/cutover/setAside.ts";
+import { COPYING_BAO, JobScript, toolsOf, type Tools } from "../../support/jobScripts/jobScript.ts";
+import { jobsEnd } from "../../support/fakes/jobsEnd.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { needs } from "../../support/needs.ts";
 
 type Name = ConstructorParameters<typeof JobScript>[0];
 const KEEP = ".openbao-raft-migration";

@@ -15,8 +15,8 @@ import {
   STORING_BAO,
   BACKUP,
   type Entries,
-} from "../../support/jobScripts/fakeVolume";
-import { needs } from "../../support/needs";
+} from "../../support/jobScripts/fakeVolume.ts";
+import { needs } from "../../support/needs.ts";
 
 const ONE = "logical/m1/_one";
 

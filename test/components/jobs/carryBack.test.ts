@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readdirSync } from "node:fs";
-import { CANCELED, COPYING_BAO, df, JobScript } from "../../support/jobScripts/jobScript";
-import { filesOf, keepStates, putState } from "../../support/jobScripts/killedJob";
-import { needs } from "../../support/needs";
+import { CANCELED, COPYING_BAO, df, JobScript } from "../../support/jobScripts/jobScript.ts";
+import { filesOf, keepStates, putState } from "../../support/jobScripts/killedJob.ts";
+import { needs } from "../../support/needs.ts";
 
 const KEEP = ".openbao-raft-migration";
 const ASIDE = `${KEEP}/rolled-back/t1`;

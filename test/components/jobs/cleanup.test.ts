@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript, REAL } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { COPYING_BAO, JobScript, REAL } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 const NO_BAO = "exit 1";
 const KEEP = ".openbao-raft-migration";

@@ -10,9 +10,9 @@ import {
   FENCE_FILE,
   GUARD,
   STORING_BAO,
-} from "../../support/jobScripts/fakeVolume";
-import { filesOf } from "../../support/jobScripts/killedJob";
-import { needs } from "../../support/needs";
+} from "../../support/jobScripts/fakeVolume.ts";
+import { filesOf } from "../../support/jobScripts/killedJob.ts";
+import { needs } from "../../support/needs.ts";
 
 const WRITE = { "logical/m1/_new": entry("new") };
 

@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { withoutCopyContainer } from "../../../components/cluster/copyContainer";
-import { checksums, COPY_COMMAND, templateWithCopy } from "../../../components/jobs/copyTemplate";
-import { carryJob } from "../../../components/jobs/stepJobs";
-import { fieldDrift } from "../../../components/release/record/fieldDrift";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { withoutCopyContainer } from "../../../components/cluster/copyContainer.ts";
+import { checksums, COPY_COMMAND, templateWithCopy } from "../../../components/jobs/copyTemplate.ts";
+import { carryJob } from "../../../components/jobs/stepJobs.ts";
+import { fieldDrift } from "../../../components/release/record/fieldDrift.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 const SET: V1StatefulSet = {
   metadata: { name: "openbao" },

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { chownSync, chmodSync } from "node:fs";
 import { join } from "node:path";
-import { sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
-import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim.ts";
+import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 /**
  * The user's own files. The file storage also has a folder "audit", and the last file is in a folder of

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { logDamage } from "../../../components/jobs/fileDamage";
+import { logDamage } from "../../../components/jobs/fileDamage.ts";
 
 function logged(facts: Parameters<typeof logDamage>[1]): string {
   const lines: string[] = [];

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { JobScript } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux").describe("finalSnapshot.sh", () => {
   const KEEP = ".openbao-raft-migration";

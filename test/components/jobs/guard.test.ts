@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { FENCE, guardJob } from "../../../components/jobs/stepJobs";
-import { COPYING_BAO, JobScript } from "../../support/jobScripts/jobScript";
-import { keepStates, putState } from "../../support/jobScripts/killedJob";
-import { needs } from "../../support/needs";
+import { FENCE, guardJob } from "../../../components/jobs/stepJobs.ts";
+import { COPYING_BAO, JobScript } from "../../support/jobScripts/jobScript.ts";
+import { keepStates, putState } from "../../support/jobScripts/killedJob.ts";
+import { needs } from "../../support/needs.ts";
 
 const FILES = guardJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, "raft").files!;
 const NO_DATABASE = FILES["guard"]!;

@@ -3,8 +3,8 @@ import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { JobScript, toolsOf } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { JobScript, toolsOf } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 const FRESH = ".openbao-raft-migration/fresh";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { runJob } from "../../../components/jobs/nodeJob";
-import { jobPassesDeadline } from "../../support/fakes/jobsEnd";
-import { StepFixture, JOBS, PODS } from "../../support/fixtures/stepContext";
-import { waits } from "../../support/fixtures/workloadObjects";
+import { KubeError } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { runJob } from "../../../components/jobs/nodeJob.ts";
+import { jobPassesDeadline } from "../../support/fakes/jobsEnd.ts";
+import { StepFixture, JOBS, PODS } from "../../support/fixtures/stepContext.ts";
+import { waits } from "../../support/fixtures/workloadObjects.ts";
 
 const JOB = { name: "openbao-raft-carry", script: "carry.sh", timeoutSeconds: 3600 };
 const NAME = "openbao-raft-carry";

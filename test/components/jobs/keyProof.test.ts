@@ -2,10 +2,10 @@ import { readFileSync, readdirSync, utimesSync } from "node:fs";
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { basename, join } from "node:path";
-import { JobScript, df } from "../../support/jobScripts/jobScript";
-import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/sealedStore";
-import { filesOf } from "../../support/jobScripts/killedJob";
-import { needs } from "../../support/needs";
+import { JobScript, df } from "../../support/jobScripts/jobScript.ts";
+import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/sealedStore.ts";
+import { filesOf } from "../../support/jobScripts/killedJob.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   it("is detected by keyProof.sh just before the stop, because step file-copy may have measured it days ago", () => {

@@ -1,19 +1,19 @@
 // Longhorn's NodePublishVolume (longhorn-manager, csi/node_server.go) aborts if no pod that names the claim is Pending
 // and not all of them are Running. So one finished pod prevents a remount: https://github.com/longhorn/longhorn/issues/13723
 import assert from "node:assert/strict";
-import { underLease } from "../../../components/access/underLease";
-import { OUR_LABELS } from "../../../components/cluster/fieldOwners";
-import { nameOf } from "../../../components/cluster/fields";
-import { LeaseHeld } from "../../../components/cluster/lease";
-import { throwUnlessSucceeded } from "../../../components/jobs/jobResult";
-import { removeLeftJobs } from "../../../components/jobs/leftJobs";
-import { runJob, startJob } from "../../../components/jobs/nodeJob";
-import { guardJob } from "../../../components/jobs/stepJobs";
-import type { Step } from "../../../components/run/step";
-import { runWithNext } from "../../../components/steps/runStep";
-import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext";
-import { jobsEnd, podOfJob } from "../../support/fakes/jobsEnd";
-import { withSimulatedTime } from "../../support/simulatedTime";
+import { underLease } from "../../../components/access/underLease.ts";
+import { OUR_LABELS } from "../../../components/cluster/fieldOwners.ts";
+import { nameOf } from "../../../components/cluster/fields.ts";
+import { LeaseHeld } from "../../../components/cluster/lease.ts";
+import { throwUnlessSucceeded } from "../../../components/jobs/jobResult.ts";
+import { removeLeftJobs } from "../../../components/jobs/leftJobs.ts";
+import { runJob, startJob } from "../../../components/jobs/nodeJob.ts";
+import { guardJob } from "../../../components/jobs/stepJobs.ts";
+import type { Step } from "../../../components/run/step.ts";
+import { runWithNext } from "../../../components/steps/runStep.ts";
+import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext.ts";
+import { jobsEnd, podOfJob } from "../../support/fakes/jobsEnd.ts";
+import { withSimulatedTime } from "../../support/simulatedTime.ts";
 
 const step: Step = {
   id: "file-copy",

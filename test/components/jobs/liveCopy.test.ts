@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { throwUnlessSucceeded } from "../../../components/jobs/jobResult";
+import { throwUnlessSucceeded } from "../../../components/jobs/jobResult.ts";
 import {
   BACKUP,
   CARRY,
@@ -13,10 +13,10 @@ import {
   KEEP_WRITES,
   STORING_BAO,
   type Job,
-} from "../../support/jobScripts/fakeVolume";
-import { REAL } from "../../support/jobScripts/jobScript";
-import { refuses } from "../../support/refuses";
-import { needs } from "../../support/needs";
+} from "../../support/jobScripts/fakeVolume.ts";
+import { REAL } from "../../support/jobScripts/jobScript.ts";
+import { refuses } from "../../support/refuses.ts";
+import { needs } from "../../support/needs.ts";
 
 const TRIAL: Job = {
   script: "trial.sh",

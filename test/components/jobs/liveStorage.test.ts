@@ -3,7 +3,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { damagedFilesRemedy } from "../../../components/jobs/fileDamage";
+import { damagedFilesRemedy } from "../../../components/jobs/fileDamage.ts";
 import {
   BACKUP,
   CARRY,
@@ -13,9 +13,9 @@ import {
   STORING_BAO,
   TOOLSETS,
   type Job,
-} from "../../support/jobScripts/fakeVolume";
-import { CANCELED } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+} from "../../support/jobScripts/fakeVolume.ts";
+import { CANCELED } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };
 const LEASES = "sys/expire/id/database/creds/canary";

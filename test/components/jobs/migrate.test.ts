@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { CARRY, entry, FakeVolume } from "../../support/jobScripts/fakeVolume";
-import { needs } from "../../support/needs";
+import { CARRY, entry, FakeVolume } from "../../support/jobScripts/fakeVolume.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux").describe("rate limit quotas", () => {
   const QUOTAS = {

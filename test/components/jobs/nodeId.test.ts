@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { JobScript } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux").describe("nodeId.sh", () => {
   for (const id of ["first", "a b'$(c)\\n%s\""])

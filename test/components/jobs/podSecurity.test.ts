@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import type { V1EnvVar, V1Job, V1Pod, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
-import { plannedJobs, plannedProbes, plannedVolumeJobs } from "../../../components/steps/plannedPods";
-import { buildJob } from "../../../components/jobs/nodeJob";
-import { serverToken } from "../../../components/cluster/serverContainer";
-import { withImageUser } from "../../../components/jobs/podSecurity";
-import { probePods } from "../../../components/jobs/probePods";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { node, statefulSet } from "../../support/fixtures/workloadObjects";
+import { plannedJobs, plannedProbes, plannedVolumeJobs } from "../../../components/steps/plannedPods.ts";
+import { buildJob } from "../../../components/jobs/nodeJob.ts";
+import { serverToken } from "../../../components/cluster/serverContainer.ts";
+import { withImageUser } from "../../../components/jobs/podSecurity.ts";
+import { probePods } from "../../../components/jobs/probePods.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { node, statefulSet } from "../../support/fixtures/workloadObjects.ts";
 
 const VOLUMES = ["configMap", "downwardAPI", "emptyDir", "persistentVolumeClaim", "projected", "secret"];
 const CONFIGS = [

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { guardJob } from "../../../components/jobs/stepJobs";
-import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
-import { COPYING_BAO, JobScript } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { guardJob } from "../../../components/jobs/stepJobs.ts";
+import { OPENBAO_2_7 } from "../../support/fixtures/openBao27.ts";
+import { COPYING_BAO, JobScript } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 const KEEP = ".openbao-raft-migration";
 /**

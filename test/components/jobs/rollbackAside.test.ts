@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readJobScripts } from "../../../components/jobs/jobFiles";
-import { COPYING_BAO, JobScript, REAL } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
-import { tempFolder } from "../../support/tempFolder";
+import { readJobScripts } from "../../../components/jobs/jobFiles.ts";
+import { COPYING_BAO, JobScript, REAL } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const INCOMING = ".openbao-raft-migration/incoming";
 const NO_BAO = "exit 1";

@@ -13,8 +13,8 @@ import {
   truncateSync,
 } from "node:fs";
 import { join } from "node:path";
-import { outsideOwnPlaces, OWN_NAMES } from "../../../components/openbao/storageEntries/ownPlaces";
-import type { OtherFiles } from "../../../components/run/otherFiles";
+import { outsideOwnPlaces, OWN_NAMES } from "../../../components/openbao/storageEntries/ownPlaces.ts";
+import type { OtherFiles } from "../../../components/run/otherFiles.ts";
 import {
   ASIDE,
   BACKUP,
@@ -27,9 +27,9 @@ import {
   type Entries,
   TOOLSETS,
   type Job,
-} from "../../support/jobScripts/fakeVolume";
-import type { Tools } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+} from "../../support/jobScripts/fakeVolume.ts";
+import type { Tools } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 const MOUNT = "0d6f4e1a-9c2b-4f3d-8a57-6b1e2c3d4f50";
 const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };

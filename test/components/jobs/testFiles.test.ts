@@ -10,9 +10,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { readJobScripts } from "../../../components/jobs/jobFiles";
-import { needs } from "../../support/needs";
-import { tempFolder } from "../../support/tempFolder";
+import { readJobScripts } from "../../../components/jobs/jobFiles.ts";
+import { needs } from "../../support/needs.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
 const NOBODY = 65_534;

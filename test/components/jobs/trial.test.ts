@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { OpenBao } from "../../../components/openbao/openBaoClient";
-import { runTrialMigration } from "../../../components/server/trialRun";
-import { JOBS, StepFixture, PODS } from "../../support/fixtures/stepContext";
-import { podOfJob } from "../../support/fakes/jobsEnd";
+import type { OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { runTrialMigration } from "../../../components/server/trialRun.ts";
+import { JOBS, StepFixture, PODS } from "../../support/fixtures/stepContext.ts";
+import { podOfJob } from "../../support/fakes/jobsEnd.ts";
 
 const JOB = "openbao-raft-trial";
 

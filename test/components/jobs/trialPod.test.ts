@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { V1Container, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
-import { buildJob } from "../../../components/jobs/nodeJob";
-import { trialJob } from "../../../components/jobs/stepJobs";
-import { trialServerPort, type TrialPod } from "../../../components/jobs/trialPod";
-import { trialConfig } from "../../../components/openbao/config/loopbackConfig";
+import { buildJob } from "../../../components/jobs/nodeJob.ts";
+import { trialJob } from "../../../components/jobs/stepJobs.ts";
+import { trialServerPort, type TrialPod } from "../../../components/jobs/trialPod.ts";
+import { trialConfig } from "../../../components/openbao/config/loopbackConfig.ts";
 
 const SELECTOR = {
   "app.kubernetes.io/name": "openbao",

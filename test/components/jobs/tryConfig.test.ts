@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScripts/jobScript";
-import { needs } from "../../support/needs";
+import { JobScript } from "../../support/jobScripts/jobScript.ts";
+import { needs } from "../../support/needs.ts";
 
 const FILES = { "config-0.hcl": "", "dry-start.json": "{}" };
 

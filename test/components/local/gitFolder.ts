@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { gitEnvironment } from "../../../components/local/gitIgnore";
-import { tempFolder } from "../../support/tempFolder";
+import { gitEnvironment } from "../../../components/local/gitIgnore.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 /** A temporary folder in which the real git command shows which files it would add. */
 export class GitFolder {

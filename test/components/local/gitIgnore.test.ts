@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { chmodSync, existsSync, readdirSync, readFileSync, renameSync, symlinkSync } from "node:fs";
-import { ignoreFolder, ignoreInput, ignoreOutput } from "../../../components/local/gitIgnore";
-import { GitFolder } from "./gitFolder";
-import { keepEnvironment } from "../../support/keptEnvironment";
+import { ignoreFolder, ignoreInput, ignoreOutput } from "../../../components/local/gitIgnore.ts";
+import { GitFolder } from "./gitFolder.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
 
 const NAMES = ["key", "#a", "!b", "c*", "d?", "[e]", "f\\g", " h ", ":(i)", "-j", "ü'$k", "l\nm"];
 const SUFFIXES = [

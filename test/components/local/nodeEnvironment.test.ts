@@ -3,23 +3,21 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:https";
 import { join } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { configOf } from "../../support/fakes/apiServer";
-import { TestCertificates } from "../../support/fixtures/testCertificates";
-import { tempFolder } from "../../support/tempFolder";
-import { listen } from "../../support/cleanUp";
-import { needs } from "../../support/needs";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { configOf } from "../../support/fakes/apiServer.ts";
+import { TestCertificates } from "../../support/fixtures/testCertificates.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { needs } from "../../support/needs.ts";
 
 describe("the guard against unsafe settings in Node's environment", () => {
   const guarded = (env: NodeJS.ProcessEnv, then = "") =>
     spawnSync(
       process.execPath,
       [
-        "--require",
-        "./test/support/loadTypeScript.cjs",
         "-e",
-        'require("./components/local/nodeEnvironment").guardEnvironment();' + then,
+        'require("./components/local/nodeEnvironment.ts").guardEnvironment();' + then,
       ],
       { cwd: PROJECT_ROOT, env: { ...process.env, ...env }, encoding: "utf8" },
     );

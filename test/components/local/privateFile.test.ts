@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { lstatSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryPathFor, replacePrivateFile } from "../../../components/local/privateFile";
-import { tempFolder } from "../../support/tempFolder";
+import { temporaryPathFor, replacePrivateFile } from "../../../components/local/privateFile.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("writing a private file where somebody has planted a symbolic link (F65)", () => {
   let folder = "";

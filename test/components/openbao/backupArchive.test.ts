@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { archiveProblem } from "../../../components/openbao/backupArchive";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { archiveProblem } from "../../../components/openbao/backupArchive.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 const NAMES = ["core/_keyring", "logical/1/_grüße und", `logical/1/${"x".repeat(200)}/_y`];

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { unfitKeys } from "../../../components/openbao/fileStorageNames";
+import { unfitKeys } from "../../../components/openbao/fileStorageNames.ts";
 
 const unfit = (...names: string[]) =>
   unfitKeys(names.map((name) => `logical/m/${name}`)).map(({ key }) => key.slice(10));

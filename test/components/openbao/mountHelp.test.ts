@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { askMount } from "../../../components/openbao/mountHelp";
-import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
+import { askMount } from "../../../components/openbao/mountHelp.ts";
+import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient.ts";
 
 /** The errors are those of OpenBao 2.4.0 and 2.6.2. */
 const ANSWERS = [

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { repairMountTables } from "../../../components/openbao/mountTables";
-import type { OpenBao, OpenBaoReply } from "../../../components/openbao/openBaoClient";
+import { repairMountTables } from "../../../components/openbao/mountTables.ts";
+import type { OpenBao, OpenBaoReply } from "../../../components/openbao/openBaoClient.ts";
 
 const CHILDREN = { "a/": { id: "aaa", uuid: "u-a" }, "a/b/": { id: "bbb", uuid: "u-b" } };
 const mountIn = (namespace: string) => JSON.stringify({ path: "kv/", namespace_id: namespace });

@@ -8,12 +8,12 @@ import {
   openBaoOver,
   OpenBaoUnreachable,
   type StreamingOpenBao,
-} from "../../../components/openbao/openBaoClient";
-import { sealStatusIfUp, settledStatus } from "../../../components/openbao/openBaoStatus";
-import { until } from "../../../components/run/until";
-import { PodSocket, streamAgent } from "../../../components/cluster/podSocket";
-import { fakeServer } from "../../support/fakes/fakeOpenBao";
-import { rejection } from "../../support/refuses";
+} from "../../../components/openbao/openBaoClient.ts";
+import { sealStatusIfUp, settledStatus } from "../../../components/openbao/openBaoStatus.ts";
+import { until } from "../../../components/run/until.ts";
+import { PodSocket, streamAgent } from "../../../components/cluster/podSocket.ts";
+import { fakeServer } from "../../support/fakes/fakeOpenBao.ts";
+import { rejection } from "../../support/refuses.ts";
 
 async function failureAt(port: number): Promise<OpenBaoUnreachable> {
   const bao = openBaoAt(`http://127.0.0.1:${port}`);

@@ -6,14 +6,14 @@ import {
   openBaoOver,
   OpenBaoUnreachable,
   type OpenBaoReply,
-} from "../../../components/openbao/openBaoClient";
-import { startTls, streamAgent } from "../../../components/cluster/podSocket";
-import { podTrust } from "../../../components/openbao/podTrust";
-import { tlsSchema } from "../../../components/config/platformConfig";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { TestCertificates, type TestPair } from "../../support/fixtures/testCertificates";
-import { listen } from "../../support/cleanUp";
-import { rejection } from "../../support/refuses";
+} from "../../../components/openbao/openBaoClient.ts";
+import { startTls, streamAgent } from "../../../components/cluster/podSocket.ts";
+import { podTrust } from "../../../components/openbao/podTrust.ts";
+import { tlsSchema } from "../../../components/config/platformConfig.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { TestCertificates, type TestPair } from "../../support/fixtures/testCertificates.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { rejection } from "../../support/refuses.ts";
 
 const POD = "openbao-1";
 const NAME = "openbao-1.openbao-internal";

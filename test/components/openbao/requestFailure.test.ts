@@ -3,12 +3,12 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { connect } from "node:net";
 import { PassThrough } from "node:stream";
-import { startTls, streamAgent, type PodTls } from "../../../components/cluster/podSocket";
-import { openBaoOver } from "../../../components/openbao/openBaoClient";
-import { sealStatus } from "../../../components/openbao/openBaoStatus";
-import { classifyFailure } from "../../../components/openbao/requestFailure";
-import { listen } from "../../support/cleanUp";
-import { TestCertificates } from "../../support/fixtures/testCertificates";
+import { startTls, streamAgent, type PodTls } from "../../../components/cluster/podSocket.ts";
+import { openBaoOver } from "../../../components/openbao/openBaoClient.ts";
+import { sealStatus } from "../../../components/openbao/openBaoStatus.ts";
+import { classifyFailure } from "../../../components/openbao/requestFailure.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { TestCertificates } from "../../support/fixtures/testCertificates.ts";
 
 /** Requests the seal status from a real listener on loopback, and returns the classified failure. */
 async function silenceAt(server: http.Server, trust?: PodTls) {

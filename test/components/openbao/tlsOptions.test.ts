@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { V1SecretVolumeSource, V1VolumeMount } from "@kubernetes/client-node";
-import { mountedCaFile, tlsOptions } from "../../../components/openbao/tlsOptions";
+import { mountedCaFile, tlsOptions } from "../../../components/openbao/tlsOptions.ts";
 
 const TLS = { caSecret: "ca", caKey: "ca.crt" };
 

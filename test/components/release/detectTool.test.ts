@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../components/config/readConfig";
-import { configSchema } from "../../../components/config/configSchema";
-import { dependencyWith, manifestParts } from "../../../components/release/record/manifestParts";
-import { detectDeploymentTool } from "../../../components/release/detectTool";
-import { stepsForConfig } from "../../../components/run/plan";
-import { CutoverStage } from "../../../components/stages/cutoverStage";
-import { ReplicasStage } from "../../../components/stages/replicasStage";
-import { stepWaitingForValues } from "../../../rehearsal/argoCd/valuesMerger";
-import { externalSource, APPLICATION, application } from "../../support/fixtures/externalFixture";
-import { recordResources, type Recorded } from "../../support/program/recordResources";
-import { configOf, NS, STATEFUL_SET, type GateFixture } from "../../support/fixtures/gateFixture";
+import { parseConfig } from "../../../components/config/readConfig.ts";
+import { configSchema } from "../../../components/config/configSchema.ts";
+import { dependencyWith, manifestParts } from "../../../components/release/record/manifestParts.ts";
+import { detectDeploymentTool } from "../../../components/release/detectTool.ts";
+import { stepsForConfig } from "../../../components/run/plan.ts";
+import { CutoverStage } from "../../../components/stages/cutoverStage.ts";
+import { ReplicasStage } from "../../../components/stages/replicasStage.ts";
+import { stepWaitingForValues } from "../../../rehearsal/argoCd/valuesMerger.ts";
+import { externalSource, APPLICATION, application } from "../../support/fixtures/externalFixture.ts";
+import { recordResources, type Recorded } from "../../support/program/recordResources.ts";
+import { configOf, NS, STATEFUL_SET, type GateFixture } from "../../support/fixtures/gateFixture.ts";
 
 const EXTERNAL = { delivery: "external" };
 

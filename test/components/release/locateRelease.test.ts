@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { runGate } from "../../../components/gate/gate";
-import { locateRelease, renderedName } from "../../../components/release/locateRelease";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { releaseSecret } from "../../support/fixtures/helmRelease";
+import { runGate } from "../../../components/gate/gate.ts";
+import { locateRelease, renderedName } from "../../../components/release/locateRelease.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { releaseSecret } from "../../support/fixtures/helmRelease.ts";
 import {
   configOf,
   RELEASE,
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
+} from "../../support/fixtures/gateFixture.ts";
 
 const AT = { namespace: "openbao", release: "openbao" };
 const SECRETS = "/api/v1/namespaces/flux-system/secrets";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { comparisonSentence, concludeComparison } from "../../../components/run/comparisonLine";
-import { Refused } from "../../../components/run/step";
-import { runWithNext } from "../../../components/steps/runStep";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { comparisonSentence, concludeComparison } from "../../../components/run/comparisonLine.ts";
+import { Refused } from "../../../components/run/step.ts";
+import { runWithNext } from "../../../components/steps/runStep.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 describe("the summary line of a comparison", () => {
   it("gives the number of compared items, and the count of each kind of difference", () =>

@@ -4,10 +4,10 @@ import {
   OUTAGE_ENDS,
   repeatOutageNotice,
   RESTART_BEGINS,
-} from "../../../components/run/outageNotice";
-import type { Step } from "../../../components/run/step";
-import { runWithNext } from "../../../components/steps/runStep";
-import { StepFixture } from "../../support/fixtures/stepContext";
+} from "../../../components/run/outageNotice.ts";
+import type { Step } from "../../../components/run/step.ts";
+import { runWithNext } from "../../../components/steps/runStep.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 /** Runs a step that only logs, as if in a new process. Returns the first line of each message. */
 async function run(fixture: StepFixture, id: string, state: "todo" | "done" = "todo"): Promise<string[]> {

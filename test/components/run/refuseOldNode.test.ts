@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
 
 /** Runs Node with a command line, and makes it report another version. */
 function runAs(version: string, command: string) {

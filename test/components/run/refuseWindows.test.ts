@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
 
 const AS_WINDOWS = 'data:text/javascript,Object.defineProperty(process, "platform", { value: "win32" })';
 

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { WATCHER_FILE } from "../../../components/run/unwatched";
-import { stop } from "../../../components/steps/cutover/stop";
-import { rollbackStop } from "../../../components/steps/rollback/rollbackStop";
-import { runPhases } from "../../../components/steps/runStep";
-import { isStartTest } from "../../support/fakes/startTests";
-import { obeyed } from "../../support/fixtures/obeyedFixture";
-import { moved } from "../../support/fixtures/rollbackFixture";
-import { RELEASE, SCALE, STATEFUL_SET, StepFixture } from "../../support/fixtures/stepContext";
-import { fixtures } from "../../support/fixtures/stepFixtures";
-import { keepEnvironment } from "../../support/keptEnvironment";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { WATCHER_FILE } from "../../../components/run/unwatched.ts";
+import { stop } from "../../../components/steps/cutover/stop.ts";
+import { rollbackStop } from "../../../components/steps/rollback/rollbackStop.ts";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import { isStartTest } from "../../support/fakes/startTests.ts";
+import { obeyed } from "../../support/fixtures/obeyedFixture.ts";
+import { moved } from "../../support/fixtures/rollbackFixture.ts";
+import { RELEASE, SCALE, STATEFUL_SET, StepFixture } from "../../support/fixtures/stepContext.ts";
+import { fixtures } from "../../support/fixtures/stepFixtures.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
 
 /** Calls `work` whenever the login is renewed. */
 function onRenewal({ kube }: StepFixture, work: () => unknown): void {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { rollbackAttemptTime } from "../../../components/run/rollbackState";
-import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin";
-import { runWithNext } from "../../../components/steps/runStep";
-import { pausedOnRaft } from "../../support/fixtures/stepContext";
-import { simulateTime } from "../../support/simulatedTime";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { rollbackAttemptTime } from "../../../components/run/rollbackState.ts";
+import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin.ts";
+import { runWithNext } from "../../../components/steps/runStep.ts";
+import { pausedOnRaft } from "../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 describe("the attempt time that makes Pulumi run a rollback's steps again", () => {
   simulateTime();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { ignoreRecordedBackups } from "../../../components/run/sensitiveFiles";
-import { GitFolder } from "../local/gitFolder";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { ignoreRecordedBackups } from "../../../components/run/sensitiveFiles.ts";
+import { GitFolder } from "../local/gitFolder.ts";
 
 describe("a backup that only the journal names", () => {
   it("is added to Git's ignore rules if the file exists on this machine", () => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { keyHolderKubectl, kubectl, setConfig } from "../../../components/config/commands";
-import { parseEvents, removeEvents } from "../../../components/run/stepEvents";
-import { messageText, StepOutput } from "../../../components/run/stepOutput";
-import { PLACE } from "../../support/printed";
+import { keyHolderKubectl, kubectl, setConfig } from "../../../components/config/commands.ts";
+import { parseEvents, removeEvents } from "../../../components/run/stepEvents.ts";
+import { messageText, StepOutput } from "../../../components/run/stepOutput.ts";
+import { PLACE } from "../../support/printed.ts";
 
 function written(withEvents: boolean, write: (output: StepOutput) => void): string {
   let text = "";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { planSteps } from "../../../components/run/plan";
-import { stepTitle } from "../../../components/run/stepTitles";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { planSteps } from "../../../components/run/plan.ts";
+import { stepTitle } from "../../../components/run/stepTitles.ts";
 
 describe("the title of a step", () => {
   it('is a short "-ing" phrase, and is unique within its stage, for every migration method', () => {

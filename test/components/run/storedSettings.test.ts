@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { configSchema } from "../../../components/config/configSchema";
+import { configSchema } from "../../../components/config/configSchema.ts";
 import {
   readSettings,
   SETTINGS_NAME,
   settingsSchema,
   storeSettings,
-} from "../../../components/run/storedSettings";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { configOf, NS } from "../../support/fixtures/gateFixture";
+} from "../../../components/run/storedSettings.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { configOf, NS } from "../../support/fixtures/gateFixture.ts";
 
 const PATH = `${NS}/configmaps/${SETTINGS_NAME}`;
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { planSteps } from "../../../components/run/plan";
-import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { planSteps } from "../../../components/run/plan.ts";
+import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds.ts";
 
 const THREE: RoundSettings = { release: "bao", replicas: 3, method: MIGRATION_METHODS.migrate };
 const UNTIL_VERIFY = ["trial.1", "trial.2", "unseal-0.0", "follower-1.1", "follower-2.2"];

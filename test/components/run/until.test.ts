@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
-import { UnexpectedReply } from "../../../components/openbao/openBaoStatus";
-import { KubeError } from "../../../components/cluster/kubeClient";
-import { until } from "../../../components/run/until";
-import { Refused } from "../../../components/run/step";
+import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient.ts";
+import { UnexpectedReply } from "../../../components/openbao/openBaoStatus.ts";
+import { KubeError } from "../../../components/cluster/kubeClient.ts";
+import { until } from "../../../components/run/until.ts";
+import { Refused } from "../../../components/run/step.ts";
 
 describe("a polling wait (until)", () => {
   const passing: Record<string, Error> = {

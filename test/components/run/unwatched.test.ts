@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runIdentity } from "../../../components/cluster/lease";
-import { until } from "../../../components/run/until";
-import { refuseUnwatchedOutage, WATCHER_FILE, whileWatched } from "../../../components/run/unwatched";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { runIdentity } from "../../../components/cluster/lease.ts";
+import { until } from "../../../components/run/until.ts";
+import { refuseUnwatchedOutage, WATCHER_FILE, whileWatched } from "../../../components/run/unwatched.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const CLOSED = /the terminal of this run was closed/;
 const yes = () => Promise.resolve(true);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { labelsAt } from "../../../components/cluster/fields";
-import { fileCopy } from "../../../components/steps/backup/fileCopy";
-import { pause } from "../../../components/steps/cutover/pause";
-import { networkProbe } from "../../../components/steps/network/networkProbe";
-import type { Step } from "../../../components/run/step";
-import { ExternalFixture } from "../../support/fixtures/externalFixture";
-import { POD, StepFixture } from "../../support/fixtures/stepContext";
+import { labelsAt } from "../../../components/cluster/fields.ts";
+import { fileCopy } from "../../../components/steps/backup/fileCopy.ts";
+import { pause } from "../../../components/steps/cutover/pause.ts";
+import { networkProbe } from "../../../components/steps/network/networkProbe.ts";
+import type { Step } from "../../../components/run/step.ts";
+import { ExternalFixture } from "../../support/fixtures/externalFixture.ts";
+import { POD, StepFixture } from "../../support/fixtures/stepContext.ts";
 
 async function labelAfter(step: Step, fixture: StepFixture): Promise<string | undefined> {
   // The step sets the label first, so it does not matter whether the fixture lets the step finish.

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import type { AnyContext } from "../../../components/run/step";
-import { unsealTestServer } from "../../../components/server/testServerPod";
-import { joinPod } from "../../../components/server/joining";
-import { unsealPod } from "../../../components/server/unseal/giveKey";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { unsealTestServer } from "../../../components/server/testServerPod.ts";
+import { joinPod } from "../../../components/server/joining.ts";
+import { unsealPod } from "../../../components/server/unseal/giveKey.ts";
 import {
   waitForSealStatus,
   waitForUnsealedStatus,
   waitUntilActive,
   waitForPod,
   waitForRunning,
-} from "../../../components/server/serverWaits";
-import { STEP_KEY, StepFixture, POD } from "../../support/fixtures/stepContext";
-import { conceal } from "../../../components/openbao/keys/concealed";
-import { simulateTime } from "../../support/simulatedTime";
+} from "../../../components/server/serverWaits.ts";
+import { STEP_KEY, StepFixture, POD } from "../../support/fixtures/stepContext.ts";
+import { conceal } from "../../../components/openbao/keys/concealed.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 const WORDS = "Error initializing storage of type raft: mkdir /openbao/data/raft: permission denied";
 const ENDED = { terminated: { exitCode: 1, reason: "Error" } };

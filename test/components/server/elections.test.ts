@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { partsOf, remedyOf } from "../../../components/config/remedy";
-import { Refused, type Step } from "../../../components/run/step";
-import { until } from "../../../components/run/until";
-import { configuredMultiplier, repeatedElections } from "../../../components/server/elections";
-import { EXIT, exitCodeOf, runWithNext } from "../../../components/steps/runStep";
-import { PODS, StepFixture } from "../../support/fixtures/stepContext";
-import { rejection } from "../../support/refuses";
+import { partsOf, remedyOf } from "../../../components/config/remedy.ts";
+import { Refused, type Step } from "../../../components/run/step.ts";
+import { until } from "../../../components/run/until.ts";
+import { configuredMultiplier, repeatedElections } from "../../../components/server/elections.ts";
+import { EXIT, exitCodeOf, runWithNext } from "../../../components/steps/runStep.ts";
+import { PODS, StepFixture } from "../../support/fixtures/stepContext.ts";
+import { rejection } from "../../support/refuses.ts";
 
 const LOSS = [
   "[WARN]  storage.raft: failed to contact quorum of nodes, stepping down",

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { OUTAGE_ENDS } from "../../../components/run/outageNotice";
-import { unseal } from "../../../components/steps/cutover/unseal";
-import { rollbackUnseal } from "../../../components/steps/rollback/rollbackUnseal";
-import { runWithNext } from "../../../components/steps/runStep";
-import { pausedOnRaft, StepFixture } from "../../support/fixtures/stepContext";
-import { simulateTime } from "../../support/simulatedTime";
+import { OUTAGE_ENDS } from "../../../components/run/outageNotice.ts";
+import { unseal } from "../../../components/steps/cutover/unseal.ts";
+import { rollbackUnseal } from "../../../components/steps/rollback/rollbackUnseal.ts";
+import { runWithNext } from "../../../components/steps/runStep.ts";
+import { pausedOnRaft, StepFixture } from "../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 const SLICES = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices";
 

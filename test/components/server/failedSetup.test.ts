@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { commandsOf } from "../../../components/config/remedy";
-import { adviseOnSetups, failedSetupIn } from "../../../components/server/failedSetup";
-import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
-import * as logs from "../../support/fixtures/setupLogs";
-import { tempFolder } from "../../support/tempFolder";
+import { commandsOf } from "../../../components/config/remedy.ts";
+import { adviseOnSetups, failedSetupIn } from "../../../components/server/failedSetup.ts";
+import { OPENBAO_2_7 } from "../../support/fixtures/openBao27.ts";
+import * as logs from "../../support/fixtures/setupLogs.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const adviceFor = (log: string) => adviseOnSetups(new Map([["openbao-1", failedSetupIn(log)!]]))!;
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
-import { Exec } from "../../../components/cluster/kubernetesLibrary";
-import { remedyOf } from "../../../components/config/remedy";
-import type { Json } from "../../support/fakes/fakeKubeRules";
-import { FollowerFixture } from "../../support/fixtures/followerFixture";
-import { PODS } from "../../support/fixtures/stepContext";
-import { rejection } from "../../support/refuses";
-import { simulateTime } from "../../support/simulatedTime";
+import { Exec } from "../../../components/cluster/kubernetesLibrary.ts";
+import { remedyOf } from "../../../components/config/remedy.ts";
+import type { Json } from "../../support/fakes/fakeKubeRules.ts";
+import { FollowerFixture } from "../../support/fixtures/followerFixture.ts";
+import { PODS } from "../../support/fixtures/stepContext.ts";
+import { rejection } from "../../support/refuses.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 const POD = `${PODS}/openbao-1`;
 

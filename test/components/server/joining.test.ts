@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { joinPod } from "../../../components/server/joining";
-import { fakeServer, intercepted } from "../../support/fakes/fakeOpenBao";
-import { PODS, pausedOnRaft } from "../../support/fixtures/stepContext";
-import { simulateTime } from "../../support/simulatedTime";
+import { joinPod } from "../../../components/server/joining.ts";
+import { fakeServer, intercepted } from "../../support/fakes/fakeOpenBao.ts";
+import { PODS, pausedOnRaft } from "../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 const SERVER = { name: "openbao" };
 

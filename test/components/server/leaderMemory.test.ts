@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import type { AnyContext } from "../../../components/run/step";
-import { replacePod, stopAllServers } from "../../../components/server/podControl";
-import { rollingRestart } from "../../../components/server/restartInTurn";
-import { stepDown } from "../../../components/server/stepDown";
-import { intercepted } from "../../support/fakes/fakeOpenBao";
-import { refuses } from "../../support/refuses";
-import { OperatedCluster } from "../cli/servers/operatedCluster";
-import { withTransitMount } from "../gate/checks/planted/clientHazards";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { replacePod, stopAllServers } from "../../../components/server/podControl.ts";
+import { rollingRestart } from "../../../components/server/restartInTurn.ts";
+import { stepDown } from "../../../components/server/stepDown.ts";
+import { intercepted } from "../../support/fakes/fakeOpenBao.ts";
+import { refuses } from "../../support/refuses.ts";
+import { OperatedCluster } from "../cli/servers/operatedCluster.ts";
+import { withTransitMount } from "../gate/checks/planted/clientHazards.ts";
 
 const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 type Action = (ctx: AnyContext) => Promise<unknown>;

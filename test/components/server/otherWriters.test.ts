@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
-import { otherWriters } from "../../../components/server/otherWriters";
-import { carry } from "../../../components/steps/cutover/carry";
-import { stop } from "../../../components/steps/cutover/stop";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { refuses } from "../../support/refuses";
+import { otherWriters } from "../../../components/server/otherWriters.ts";
+import { carry } from "../../../components/steps/cutover/carry.ts";
+import { stop } from "../../../components/steps/cutover/stop.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { refuses } from "../../support/refuses.ts";
 
 /** A pod of somebody else that mounts the data volume of openbao-0. */
 function withPod(fixture: StepFixture, more: Partial<V1Pod> = {}, claimName = "data-openbao-0"): StepFixture {

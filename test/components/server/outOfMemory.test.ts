@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { compareStep } from "../../../components/steps/inventorySteps";
-import { runPhases } from "../../../components/steps/runStep";
-import type { AnyContext } from "../../../components/run/step";
-import { comparing } from "../../support/fakes/comparing";
-import type { FakeKube } from "../../support/fakes/fakeKube";
-import { intercepted } from "../../support/fakes/fakeOpenBao";
-import { prints } from "../../support/printed";
-import { simulateTime } from "../../support/simulatedTime";
+import { compareStep } from "../../../components/steps/inventorySteps.ts";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { comparing } from "../../support/fakes/comparing.ts";
+import type { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { intercepted } from "../../support/fakes/fakeOpenBao.ts";
+import { prints } from "../../support/printed.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
 

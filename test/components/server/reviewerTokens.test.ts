@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { Refused } from "../../../components/run/step";
-import { mountsWithPodToken, type FileSizes } from "../../../components/server/reviewerTokens";
-import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory";
-import { takeInventory } from "../../../components/openbao/inventory/inventory";
-import { inventoryKey, saveInventory } from "../../../components/openbao/inventory/inventoryStore";
-import { fakeServer } from "../../support/fakes/fakeOpenBao";
-import { ModelOpenBao, modelContent } from "../../support/fakes/modelOpenBao";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { Refused } from "../../../components/run/step.ts";
+import { mountsWithPodToken, type FileSizes } from "../../../components/server/reviewerTokens.ts";
+import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory.ts";
+import { takeInventory } from "../../../components/openbao/inventory/inventory.ts";
+import { inventoryKey, saveInventory } from "../../../components/openbao/inventory/inventoryStore.ts";
+import { fakeServer } from "../../support/fakes/fakeOpenBao.ts";
+import { ModelOpenBao, modelContent } from "../../support/fakes/modelOpenBao.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 const HOST = "https://10.96.0.1";
 const POD_TOKEN_BYTES = 1200;

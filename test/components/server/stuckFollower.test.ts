@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { commandsOf, remedyOf } from "../../../components/config/remedy";
-import { assertNotStuck } from "../../../components/server/stuckFollower";
-import { logShowsStuckFollower } from "../../../components/server/stuckFollowerLog";
-import { FollowerFixture, STUCK_FOLLOWER_LOG } from "../../support/fixtures/followerFixture";
-import { rejection } from "../../support/refuses";
+import { commandsOf, remedyOf } from "../../../components/config/remedy.ts";
+import { assertNotStuck } from "../../../components/server/stuckFollower.ts";
+import { logShowsStuckFollower } from "../../../components/server/stuckFollowerLog.ts";
+import { FollowerFixture, STUCK_FOLLOWER_LOG } from "../../support/fixtures/followerFixture.ts";
+import { rejection } from "../../support/refuses.ts";
 
 const LINES = STUCK_FOLLOWER_LOG.split("\n");
 const [START, REJECTIONS] = [LINES.slice(0, 4), LINES.slice(4)];

@@ -1,10 +1,10 @@
 // The kubelet unmounts a device that no pod wants in unmountDetachDevices (pkg/kubelet/volumemanager/reconciler of Kubernetes).
 import type { V1Job } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
-import { until } from "../../../components/run/until";
-import { stopAllServers } from "../../../components/server/podControl";
-import { holdVolumes, whileVolumesFollow } from "../../../components/server/volumeHolder";
-import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext";
+import { until } from "../../../components/run/until.ts";
+import { stopAllServers } from "../../../components/server/podControl.ts";
+import { holdVolumes, whileVolumesFollow } from "../../../components/server/volumeHolder.ts";
+import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext.ts";
 
 const HOLDER = `${JOBS}/openbao-raft-volume-holder`;
 

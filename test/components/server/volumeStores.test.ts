@@ -3,10 +3,10 @@ import { spawnSync } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { FIND_STORES, parseStores } from "../../../components/server/volumeStores";
-import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
-import { SHELL } from "../../support/jobScripts/jobScript";
-import { tempFolder } from "../../support/tempFolder";
+import { FIND_STORES, parseStores } from "../../../components/server/volumeStores.ts";
+import { OPENBAO_2_7 } from "../../support/fixtures/openBao27.ts";
+import { SHELL } from "../../support/jobScripts/jobScript.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 type Files = Record<string, string | Buffer>;
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { remedyOf } from "../../../components/config/remedy";
-import { explainElections } from "../../../components/server/explainElections";
-import { waitUntilActive } from "../../../components/server/serverWaits";
-import { auditFailure, STARTING } from "../../support/fixtures/setupLogs";
-import { POD, StepFixture } from "../../support/fixtures/stepContext";
-import { simulateTime } from "../../support/simulatedTime";
+import { remedyOf } from "../../../components/config/remedy.ts";
+import { explainElections } from "../../../components/server/explainElections.ts";
+import { waitUntilActive } from "../../../components/server/serverWaits.ts";
+import { auditFailure, STARTING } from "../../support/fixtures/setupLogs.ts";
+import { POD, StepFixture } from "../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../support/simulatedTime.ts";
 
 function standby(log: string): StepFixture {
   const fixture = new StepFixture("unseal-0").onRaft().pod("openbao-0");

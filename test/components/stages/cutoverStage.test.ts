@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { CutoverStage } from "../../../components/stages/cutoverStage";
-import { readLiveConfig } from "../../../components/stages/liveConfig";
-import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
-import { withJournal } from "../../support/fixtures/movedStates";
-import { recordResources } from "../../support/program/recordResources";
+import { CutoverStage } from "../../../components/stages/cutoverStage.ts";
+import { readLiveConfig } from "../../../components/stages/liveConfig.ts";
+import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture.ts";
+import { withJournal } from "../../support/fixtures/movedStates.ts";
+import { recordResources } from "../../support/program/recordResources.ts";
 
 describe("the Helm values of stage cutover", () => {
   it("include the entry size limit and cache setting that earlier steps of the same run have found necessary (I13, F118)", async () => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import { parseConfig } from "../../../config";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { readLiveConfig } from "../../../components/stages/liveConfig";
+import { parseConfig } from "../../../config.ts";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { readLiveConfig } from "../../../components/stages/liveConfig.ts";
 
 const STORAGE = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
 const audit = (type: string, options: string) =>

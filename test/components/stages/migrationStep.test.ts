@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import { configSchema } from "../../../components/config/configSchema";
-import { MigrationStep } from "../../../components/stages/migrationStep";
-import { passedStep } from "../../../components/run/plan";
-import { buildInput } from "../../../components/run/stepInput";
+import { configSchema } from "../../../components/config/configSchema.ts";
+import { MigrationStep } from "../../../components/stages/migrationStep.ts";
+import { passedStep } from "../../../components/run/plan.ts";
+import { buildInput } from "../../../components/run/stepInput.ts";
 
 /** Like the command plugin, the mock returns an id in a preview too, but no result. */
 async function finishedIn(preview: boolean): Promise<{ known: boolean; value: string }> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { ciliumPolicySpec, raftPolicySpec } from "../../../components/cluster/raftPolicyObjects";
-import { selectorMatchesLabels } from "../../../components/cluster/selector";
-import { policyForms, restrictedDirections } from "../../../components/stages/restrictedDirections";
+import { ciliumPolicySpec, raftPolicySpec } from "../../../components/cluster/raftPolicyObjects.ts";
+import { selectorMatchesLabels } from "../../../components/cluster/selector.ts";
+import { policyForms, restrictedDirections } from "../../../components/stages/restrictedDirections.ts";
 import {
   NS,
   POLICIES,
@@ -9,9 +9,9 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { LABELS } from "../../support/fixtures/workloadObjects";
-import { gateRow } from "../../support/gate/gateRow";
+} from "../../support/fixtures/gateFixture.ts";
+import { LABELS } from "../../support/fixtures/workloadObjects.ts";
+import { gateRow } from "../../support/gate/gateRow.ts";
 
 const CILIUM = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const CLUSTER_WIDE = "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";

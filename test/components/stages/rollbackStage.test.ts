@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import { CleanupStage } from "../../../components/stages/cleanupStage";
-import { RollbackStage } from "../../../components/stages/rollbackStage";
-import { exportAfter } from "../../../components/stages/stackOutputs";
-import { stageName } from "../../../components/run/rollbackState";
-import { stepsForConfig } from "../../../components/run/plan";
-import { configOf } from "../../support/fixtures/gateFixture";
+import { CleanupStage } from "../../../components/stages/cleanupStage.ts";
+import { RollbackStage } from "../../../components/stages/rollbackStage.ts";
+import { exportAfter } from "../../../components/stages/stackOutputs.ts";
+import { stageName } from "../../../components/run/rollbackState.ts";
+import { stepsForConfig } from "../../../components/run/plan.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
 
 describe("the stages rollback and cleanup", () => {
   const made: { type: string; name: string; inputs: Record<string, unknown> }[] = [];

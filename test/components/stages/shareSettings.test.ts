@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
 import assert from "node:assert/strict";
-import { readSettings } from "../../../components/run/storedSettings";
-import { shareSettings } from "../../../components/stages/shareSettings";
-import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
+import { readSettings } from "../../../components/run/storedSettings.ts";
+import { shareSettings } from "../../../components/stages/shareSettings.ts";
+import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture.ts";
 
 const MOCKS = { newResource: () => ({ id: "", state: {} }), call: () => ({}) };
 

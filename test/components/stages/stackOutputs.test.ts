@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { stepsForConfig } from "../../../components/run/plan";
-import { dutiesOutput, readEvidence } from "../../../components/stages/stackOutputs";
+import { stepsForConfig } from "../../../components/run/plan.ts";
+import { dutiesOutput, readEvidence } from "../../../components/stages/stackOutputs.ts";
 import {
   BATCH,
   configOf,
@@ -11,9 +11,9 @@ import {
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { landed } from "../../support/fixtures/movedStates";
-import { cronJobOf, onDataVolume } from "../../support/fixtures/storeFixtures";
+} from "../../support/fixtures/gateFixture.ts";
+import { landed } from "../../support/fixtures/movedStates.ts";
+import { cronJobOf, onDataVolume } from "../../support/fixtures/storeFixtures.ts";
 
 describe("a stage that Pulumi's state records as passed", () => {
   const errors: string[] = [];

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { programDigest } from "../../../components/run/evidence/programDigest";
+import { programDigest } from "../../../components/run/evidence/programDigest.ts";
 import * as pulumi from "@pulumi/pulumi";
-import { configSchema, STAGES } from "../../../components/config/configSchema";
-import { stepsForConfig, type LineId } from "../../../components/run/plan";
-import { NetworkStage } from "../../../components/stages/networkStage";
-import { BackupStage } from "../../../components/stages/backupStage";
-import { CutoverStage } from "../../../components/stages/cutoverStage";
-import { ReplicasStage } from "../../../components/stages/replicasStage";
-import { RollbackStage } from "../../../components/stages/rollbackStage";
-import { VerifyStage } from "../../../components/stages/verifyStage";
-import { HardenStage } from "../../../components/stages/hardenStage";
-import { MigrationStage } from "../../../components/stages/stage";
-import { LandStage } from "../../../components/stages/landStage";
-import { readStepInput, STEP_INPUT } from "../../../components/run/stepInput";
-import { type Recorded, recordResources } from "../../support/program/recordResources";
-import { STEP_STACK } from "../../../components/run/stepOutput";
+import { configSchema, STAGES } from "../../../components/config/configSchema.ts";
+import { stepsForConfig, type LineId } from "../../../components/run/plan.ts";
+import { NetworkStage } from "../../../components/stages/networkStage.ts";
+import { BackupStage } from "../../../components/stages/backupStage.ts";
+import { CutoverStage } from "../../../components/stages/cutoverStage.ts";
+import { ReplicasStage } from "../../../components/stages/replicasStage.ts";
+import { RollbackStage } from "../../../components/stages/rollbackStage.ts";
+import { VerifyStage } from "../../../components/stages/verifyStage.ts";
+import { HardenStage } from "../../../components/stages/hardenStage.ts";
+import { MigrationStage } from "../../../components/stages/stage.ts";
+import { LandStage } from "../../../components/stages/landStage.ts";
+import { readStepInput, STEP_INPUT } from "../../../components/run/stepInput.ts";
+import { type Recorded, recordResources } from "../../support/program/recordResources.ts";
+import { STEP_STACK } from "../../../components/run/stepOutput.ts";
 
 const COMMAND = "command:local:Command";
 

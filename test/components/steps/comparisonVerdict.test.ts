@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { takeInventory } from "../../../components/openbao/inventory/inventory";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { takeInventory } from "../../../components/openbao/inventory/inventory.ts";
 import {
   inventoryKey,
   loadInventory,
   saveInventory,
-} from "../../../components/openbao/inventory/inventoryStore";
-import type { AnyContext } from "../../../components/run/step";
-import { compareCutover } from "../../../components/steps/cutover/compareCutover";
-import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory";
-import { served } from "../../support/fakes/comparing";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../support/fakes/modelOpenBao";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { printed } from "../../support/printed";
-import { refuses } from "../../support/refuses";
-import { storeOf } from "../../support/fixtures/inventoryAccess";
+} from "../../../components/openbao/inventory/inventoryStore.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { compareCutover } from "../../../components/steps/cutover/compareCutover.ts";
+import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory.ts";
+import { served } from "../../support/fakes/comparing.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../support/fakes/modelOpenBao.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { printed } from "../../support/printed.ts";
+import { refuses } from "../../support/refuses.ts";
+import { storeOf } from "../../support/fixtures/inventoryAccess.ts";
 
 const secrets = (count: number, prefix = "s") =>
   Object.fromEntries(Array.from({ length: count }, (_, n) => [`${prefix}${n}`, { n }]));

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { OUR_LABELS } from "../../../components/cluster/fieldOwners";
-import { backupExclusionsOf } from "../../../components/cluster/ownSecret";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { inventoryKey } from "../../../components/openbao/inventory/inventoryStore";
-import { backUpKeySecret } from "../../../components/openbao/keys/keySecretWriter";
-import { PAUSE_SECRET, writePauseSecret } from "../../../components/release/pause/pauseSecret";
-import { correctEarlierSecrets } from "../../../components/steps/earlierSecrets";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { OUR_LABELS } from "../../../components/cluster/fieldOwners.ts";
+import { backupExclusionsOf } from "../../../components/cluster/ownSecret.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { inventoryKey } from "../../../components/openbao/inventory/inventoryStore.ts";
+import { backUpKeySecret } from "../../../components/openbao/keys/keySecretWriter.ts";
+import { PAUSE_SECRET, writePauseSecret } from "../../../components/release/pause/pauseSecret.ts";
+import { correctEarlierSecrets } from "../../../components/steps/earlierSecrets.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 const SECRETS = "/api/v1/namespaces/openbao/secrets";
 const EXCLUDE = "velero.io/exclude-from-backup";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { rendersRaft } from "../../../components/server/renderedConfig";
-import { readServerState } from "../../../components/server/serverState";
-import { applyRaftValues } from "../../../components/steps/cutover/applyRaftValues";
-import { askRaftValues } from "../../../components/steps/cutover/askRaftValues";
-import { pause } from "../../../components/steps/cutover/pause";
-import { refuseLosingEdits } from "../../../components/steps/editGuard";
-import { rememberObjects } from "../../../components/release/edits/objectsBefore";
-import { applyReplicas } from "../../../components/steps/replicas/applyReplicas";
-import { rollbackStop } from "../../../components/steps/rollback/rollbackStop";
+import { rendersRaft } from "../../../components/server/renderedConfig.ts";
+import { readServerState } from "../../../components/server/serverState.ts";
+import { applyRaftValues } from "../../../components/steps/cutover/applyRaftValues.ts";
+import { askRaftValues } from "../../../components/steps/cutover/askRaftValues.ts";
+import { pause } from "../../../components/steps/cutover/pause.ts";
+import { refuseLosingEdits } from "../../../components/steps/editGuard.ts";
+import { rememberObjects } from "../../../components/release/edits/objectsBefore.ts";
+import { applyReplicas } from "../../../components/steps/replicas/applyReplicas.ts";
+import { rollbackStop } from "../../../components/steps/rollback/rollbackStop.ts";
 import {
   giveUp,
   managedBy,
@@ -17,11 +17,11 @@ import {
   TYPE_FIELD,
   UI,
   uiService,
-} from "../../support/fixtures/editedRelease";
-import { appliesWhenAsked, ExternalFixture } from "../../support/fixtures/externalFixture";
-import { pausedOnRaft, RELEASE, StepFixture } from "../../support/fixtures/stepContext";
-import { printed } from "../../support/printed";
-import { refuses } from "../../support/refuses";
+} from "../../support/fixtures/editedRelease.ts";
+import { appliesWhenAsked, ExternalFixture } from "../../support/fixtures/externalFixture.ts";
+import { pausedOnRaft, RELEASE, StepFixture } from "../../support/fixtures/stepContext.ts";
+import { printed } from "../../support/printed.ts";
+import { refuses } from "../../support/refuses.ts";
 
 describe("the check for manual edits that applying the chart would undo", () => {
   it("refuses before the HelmRelease is changed, both in step pause and before the values for Raft are applied", async () => {

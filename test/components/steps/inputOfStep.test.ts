@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { configSchema, type MigrationConfig } from "../../../components/config/configSchema";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { outageSteps, planSteps, preStopSteps, rollbackOutageSteps } from "../../../components/run/plan";
-import { contextOfInner, type Step, type StepContext } from "../../../components/run/step";
-import { parseInput, type InputField } from "../../../components/run/stepInput";
-import { inputOfStep } from "../../../components/steps/inputOfStep";
-import { loadStep } from "../../../components/steps/loadStep";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { stepInput, storedInput } from "../../support/fixtures/stepInputs";
+import { configSchema, type MigrationConfig } from "../../../components/config/configSchema.ts";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { outageSteps, planSteps, preStopSteps, rollbackOutageSteps } from "../../../components/run/plan.ts";
+import { contextOfInner, type Step, type StepContext } from "../../../components/run/step.ts";
+import { parseInput, type InputField } from "../../../components/run/stepInput.ts";
+import { inputOfStep } from "../../../components/steps/inputOfStep.ts";
+import { loadStep } from "../../../components/steps/loadStep.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { stepInput, storedInput } from "../../support/fixtures/stepInputs.ts";
 
 const { migrate } = MIGRATION_METHODS;
 const STEPS = new Map(

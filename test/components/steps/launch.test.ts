@@ -1,31 +1,33 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
-import { cpSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { planSteps } from "../../../components/run/plan";
-import { EXIT } from "../../../components/steps/runStep";
-import { linkPackages } from "../../support/checkout/linkPackages";
-import { tempFolder } from "../../support/tempFolder";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { planSteps } from "../../../components/run/plan.ts";
+import { EXIT } from "../../../components/steps/runStep.ts";
+import { linkPackages } from "../../support/checkout/linkPackages.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
-const CACHE = "node_modules/.cache/openbao-raft-migration";
 const ONLY_THE_FAILURE = /^\w+: failed: .*\nTo see whether .*\n {2}npm run status -- STACK\n$/;
 const NO_INPUT = /OPENBAO_MIGRATION_STEP is not set/;
 /** The last two are names of files beside the steps, and the last file exports a function of that name. */
 const NO_STEPS = ["nothing", "readyToStop", "runsOnFileStorage"];
 
-describe("the launcher, which runs the steps and the program from bundles of the sources (hazard F66),", () => {
+describe("the launcher of a checkout (hazard F66)", () => {
   let project: string;
 
-  // The tests use a copy of the project, because they change its sources and its cached bundles.
-  before(() => {
+  // The tests use a copy of the project, because they change its sources and its build.
+  before(function () {
+    this.timeout(300_000);
     project = tempFolder("launch");
-    const parts = ["components", "config.ts", "index.ts", "program.cjs"];
+    const parts = ["components", "docs/generate", "package", "rehearsal", "config.ts", "index.ts", "program.cjs", "program.mjs"];
     for (const name of [...parts, "Pulumi.yaml", "package.json", "package-lock.json"]) {
       cpSync(join(PROJECT_ROOT, name), join(project, name), { recursive: true });
     }
     linkPackages(project);
+    assert.deepEqual(node("package/build/build.ts"), { status: 0, stdout: "", stderr: "" });
+    // Only the built file has these words, so a step's message tells where its code came from.
+    edit("dist/steps.cjs", "is not set;", "is not set, says the build;");
   });
 
   function launch(step: string) {
@@ -33,16 +35,27 @@ describe("the launcher, which runs the steps and the program from bundles of the
   }
 
   function node(...args: string[]) {
-    const env = { PATH: process.env["PATH"], XDG_CACHE_HOME: join(project, "of-user") };
     const { status, stdout, stderr } = spawnSync(process.execPath, args, {
       cwd: project,
-      env,
+      env: { PATH: process.env["PATH"] },
       encoding: "utf8",
     });
     return { status, stdout, stderr };
   }
 
-  it("runs a step from one bundle, given its name or the file path that the program's first release stored in the stack", () => {
+  function edit(file: string, before: string, after: string): void {
+    const path = join(project, file);
+    writeFileSync(path, readFileSync(path, "utf8").replaceAll(before, after));
+  }
+
+  /** Pulumi refuses a module that has more than its default export. */
+  function assertExportsTheProgram(): void {
+    const script = `const program = await import("./program.mjs");
+      console.log(Object.keys(program).join(), typeof program.default);`;
+    assert.deepEqual(node("--eval", script), { status: 0, stdout: "default function\n", stderr: "" });
+  }
+
+  it("runs a step from the build, given its name or the file path that the program's first release stored in the stack", () => {
     // Stacks of the first release have this path in their state. The file no longer exists.
     for (const [given, step] of [
       ["roll", "roll"],
@@ -52,63 +65,16 @@ describe("the launcher, which runs the steps and the program from bundles of the
       assert.equal(status, EXIT.unexpected);
       assert.equal((JSON.parse(stdout) as { step: string }).step, step);
       assert.match(stdout, NO_INPUT);
+      assert.match(stdout, /says the build/);
       assert.match(stderr, ONLY_THE_FAILURE);
     }
-    assert.equal(bundles().length, 1);
   });
 
-  it("loads the Pulumi program from one bundle, and exports it as a function", () => {
-    const { stdout, stderr } = node("--print", 'typeof require("./program.cjs")');
-    assert.equal(stdout, "function\n");
-    assert.equal(stderr, "");
-    assert.equal(bundles("program").length, 1);
-  });
+  it("exports the Pulumi program from the build", assertExportsTheProgram);
 
-  it("bundles every step of the plan", () => {
-    const text = readFileSync(bundles()[0]!, "utf8");
-    for (const { script } of planSteps(3))
-      assert.match(text, new RegExp(`/${script}\\.ts":\\(\\)=>`), script);
-  });
-
-  it("rebuilds the bundle when a source file has changed, and deletes the old bundle", () => {
-    const [old] = bundles();
-    const input = join(project, "components/run/stepInput.ts");
-    writeFileSync(input, readFileSync(input, "utf8").replace("is not set;", "is missing in this test;"));
-    assert.match(launch("flip").stdout, /is missing in this test/);
-    assert.equal(bundles().length, 1);
-    assert.notEqual(bundles()[0], old);
-    assert.deepEqual(bundles("steps", ".v8"), [codeCache()]);
-  });
-
-  it("notices a change that keeps the size and the modification time of a source", () => {
-    const input = join(project, "components/run/stepInput.ts");
-    const source = readFileSync(input, "utf8");
-    for (const words of ["is missing in that test", "is missing in this test"]) {
-      writeFileSync(input, source.replace("is missing in this test", words));
-      utimesSync(input, 1, 1);
-      assert.match(launch("flip").stdout, new RegExp(words));
-    }
-  });
-
-  it("compiles the bundle again if V8's code cache is damaged, because Node would crash on it", () => {
-    const whole = readFileSync(codeCache());
-    writeFileSync(codeCache(), Buffer.from(whole).fill(0, whole.length >> 1));
-    const { stdout, stderr } = launch("flip");
-    assert.match(stdout, /is missing in this test/);
-    assert.match(stderr, ONLY_THE_FAILURE);
-    assert.ok(
-      readFileSync(codeCache())
-        .subarray(whole.length >> 1)
-        .some((byte) => byte !== 0),
-    );
-  });
-
-  it("compiles the bundle again if V8 rejects the code cache, as it does after an upgrade of Node", () => {
-    const foreign = Buffer.alloc(1000);
-    const digest = createHash("sha256").update(foreign).digest("hex");
-    writeFileSync(codeCache(), Buffer.concat([Buffer.from(digest), foreign]));
-    assert.match(launch("flip").stdout, /is missing in this test/);
-    assert.ok(readFileSync(codeCache()).length > 100_000);
+  it("has every step of the plan in the build", () => {
+    const text = readFileSync(join(project, "dist/steps.cjs"), "utf8");
+    for (const { script } of planSteps(3)) assert.match(text, new RegExp(`/${script}\\.ts": \\(\\) =>`), script);
   });
 
   it("fails for a name that is not a step, instead of exiting successfully without doing anything (finding 0.1)", () => {
@@ -119,56 +85,22 @@ describe("the launcher, which runs the steps and the program from bundles of the
     }
   });
 
-  it("writes the bundles to the user's cache folder if node_modules is not writable", () => {
-    // A file takes the folder's place, because permissions would not keep root from writing.
-    rmSync(join(project, "node_modules/.cache"), { recursive: true });
-    writeFileSync(join(project, "node_modules/.cache"), "");
-    for (const name of ["flip", "roll"]) {
-      const { stdout, stderr } = launch(name);
-      assert.match(stdout, /is missing in this test/);
-      assert.match(stderr, ONLY_THE_FAILURE);
-    }
-    assert.equal(node("--print", 'typeof require("./program.cjs")').stdout, "function\n");
-    const made = readdirSync(join(project, "of-user"), { recursive: true, encoding: "utf8" });
-    assert.equal(made.filter((path) => path.endsWith(".cjs")).length, 2);
-    rmSync(join(project, "of-user"), { recursive: true });
+  it("runs the sources after one has changed, even if it has kept its size and its modification time", () => {
+    const input = "components/run/stepInput.ts";
+    const { atimeMs, mtimeMs } = statSync(join(project, input));
+    edit(input, "is not set;", "is missing;");
+    utimesSync(join(project, input), atimeMs / 1000, mtimeMs / 1000);
+    const { stdout, stderr } = launch("flip");
+    assert.match(stdout, /OPENBAO_MIGRATION_STEP is missing;/);
+    assert.match(stderr, ONLY_THE_FAILURE);
   });
 
-  it("runs the source files directly, with a warning, if they cannot be bundled", () => {
-    rmSync(join(project, "node_modules/esbuild"));
-    const { status, stdout, stderr } = launch("flip");
-    assert.equal(status, EXIT.unexpected);
-    assert.match(stdout, /is missing in this test/);
-    assert.match(
-      stderr,
-      /^the program could not be bundled, so it runs from its source files, which is slower: /,
-    );
-    writeFileSync(join(project, "index.ts"), 'export = "from its sources" satisfies string;');
-    const program = node("--print", 'require("./program.cjs")');
-    assert.equal(program.stdout, "from its sources\n");
-    assert.match(
-      program.stderr,
-      /^the program could not be bundled, so it runs from its source files, which is slower: /,
-    );
-  });
-
-  it("does not mistake a helper or an unknown name for a step when it runs the source files directly", () => {
+  it("runs the sources if nothing has been built, and does not mistake a helper or an unknown name for a step", () => {
+    rmSync(join(project, "dist"), { recursive: true });
     // Loading the sources takes seconds, so one process looks for all names.
     const findStep = 'require("./components/run/loadPart.cjs").loadPart("steps").findStep';
     const names = JSON.stringify(["flip", ...NO_STEPS]);
-    const { stdout, stderr } = node("--print", `${names}.filter(${findStep}).join()`);
-    assert.match(stderr, /it runs from its source files/);
-    assert.equal(stdout, "flip\n");
+    assert.equal(node("--print", `${names}.filter(${findStep}).join()`).stdout, "flip\n");
+    assertExportsTheProgram();
   });
-
-  function codeCache(): string {
-    return bundles()[0]!.replace(/cjs$/, "v8");
-  }
-
-  function bundles(of = "steps", ending = ".cjs"): string[] {
-    const names = readdirSync(join(project, CACHE)).filter(
-      (name) => name.startsWith(`${of}-`) && name.endsWith(ending),
-    );
-    return names.map((name) => join(project, CACHE, name));
-  }
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { passedStep, planSteps } from "../../../components/run/plan";
-import { findStep, loadStep } from "../../../components/steps/loadStep";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { passedStep, planSteps } from "../../../components/run/plan.ts";
+import { findStep, loadStep } from "../../../components/steps/loadStep.ts";
 
 describe("loading a step by its name", () => {
   it("finds every step of the plan, because each file exports its step under the file's name", () => {

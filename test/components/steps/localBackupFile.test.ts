@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { writeBackupFile, observeBackupFile } from "../../../components/steps/localBackupFile";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { refuses } from "../../support/refuses";
-import { tempFolder } from "../../support/tempFolder";
+import { writeBackupFile, observeBackupFile } from "../../../components/steps/localBackupFile.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { refuses } from "../../support/refuses.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("a backup file on the user's machine (hazard F65)", () => {
   const top = tempFolder("kept");

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { compareStep } from "../../../components/steps/inventorySteps";
-import { runPhases } from "../../../components/steps/runStep";
-import type { AnyContext } from "../../../components/run/step";
-import { comparing } from "../../support/fakes/comparing";
-import type { ModelContent } from "../../support/fakes/modelOpenBao";
-import { tempFolder } from "../../support/tempFolder";
-import { rejection } from "../../support/refuses";
+import { compareStep } from "../../../components/steps/inventorySteps.ts";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { comparing } from "../../support/fakes/comparing.ts";
+import type { ModelContent } from "../../support/fakes/modelOpenBao.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { rejection } from "../../support/refuses.ts";
 
 const lose = (content: ModelContent) => delete content.kv1["top"];
 

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
-import { Journal, readJournalRun } from "../../../components/cluster/journal";
-import { buildEvidence } from "../../../components/run/evidence/evidence";
-import { runPhases } from "../../../components/steps/runStep";
-import type { AnyContext } from "../../../components/run/step";
-import { stepsForConfig, planSteps } from "../../../components/run/plan";
-import { passed } from "../../../components/steps/passed";
-import { StagePassed } from "../../../components/stages/stagePassed";
-import { STEP_INPUT } from "../../../components/run/stepInput";
-import type { Stage } from "../../../components/config/configSchema";
-import { type MethodName, MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { PLAN } from "../../support/fixtures/evidenceBuilder";
-import { recordResources } from "../../support/program/recordResources";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { SECRETS, StepFixture } from "../../support/fixtures/stepContext";
-import type { AnyInput } from "../../support/fixtures/stepInputs";
+import { Journal, readJournalRun } from "../../../components/cluster/journal.ts";
+import { buildEvidence } from "../../../components/run/evidence/evidence.ts";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { stepsForConfig, planSteps } from "../../../components/run/plan.ts";
+import { passed } from "../../../components/steps/passed.ts";
+import { StagePassed } from "../../../components/stages/stagePassed.ts";
+import { STEP_INPUT } from "../../../components/run/stepInput.ts";
+import type { Stage } from "../../../components/config/configSchema.ts";
+import { type MethodName, MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { PLAN } from "../../support/fixtures/evidenceBuilder.ts";
+import { recordResources } from "../../support/program/recordResources.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { SECRETS, StepFixture } from "../../support/fixtures/stepContext.ts";
+import type { AnyInput } from "../../support/fixtures/stepInputs.ts";
 
 const NS = "openbao";
 

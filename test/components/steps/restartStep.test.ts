@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { runPhases } from "../../../components/steps/runStep";
-import { restartSealed } from "../../../components/steps/harden/restartSealed";
-import { restartNodes } from "../../../components/steps/verify/restartNodes";
-import { WHY_NOT_RESTARTED } from "../../../components/run/unsealRounds";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import { restartSealed } from "../../../components/steps/harden/restartSealed.ts";
+import { restartNodes } from "../../../components/steps/verify/restartNodes.ts";
+import { WHY_NOT_RESTARTED } from "../../../components/run/unsealRounds.ts";
 import {
   StepFixture,
   PODS,
@@ -10,12 +10,12 @@ import {
   SERVER_LABELS,
   STATEFUL_SET,
   type Input,
-} from "../../support/fixtures/stepContext";
-import { type FakePeer, fakeServer, intercepted } from "../../support/fakes/fakeOpenBao";
-import { WATCHER_FILE } from "../../../components/run/unwatched";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { MISSING_FILE } from "../../support/takeOver/colleague";
-import { underLease } from "../../../components/access/underLease";
+} from "../../support/fixtures/stepContext.ts";
+import { type FakePeer, fakeServer, intercepted } from "../../support/fakes/fakeOpenBao.ts";
+import { WATCHER_FILE } from "../../../components/run/unwatched.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { MISSING_FILE } from "../../support/takeOver/colleague.ts";
+import { underLease } from "../../../components/access/underLease.ts";
 
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
 const READY = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };

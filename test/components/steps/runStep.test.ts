@@ -5,17 +5,17 @@ import { writeFileSync } from "node:fs";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { LEASE_NAME, type LeaseObject } from "../../../components/cluster/lease";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { EXIT } from "../../../components/steps/runStep";
-import { STEP_INPUT } from "../../../components/run/stepInput";
-import type { Step } from "../../../components/run/step";
-import { readJournal } from "../../../components/cluster/journal";
-import { configOf } from "../../support/fakes/apiServer";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { tempFolder } from "../../support/tempFolder";
-import { listen } from "../../support/cleanUp";
-import { needs } from "../../support/needs";
+import { LEASE_NAME, type LeaseObject } from "../../../components/cluster/lease.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { EXIT } from "../../../components/steps/runStep.ts";
+import { STEP_INPUT } from "../../../components/run/stepInput.ts";
+import type { Step } from "../../../components/run/step.ts";
+import { readJournal } from "../../../components/cluster/journal.ts";
+import { configOf } from "../../support/fakes/apiServer.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { needs } from "../../support/needs.ts";
 
 /** The steps run as Pulumi starts them: as processes, with a separate parent process for each run. */
 describe("a step that a second run starts", () => {

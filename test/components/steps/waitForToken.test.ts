@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import { openRequest } from "../../../components/gate/status/advice";
-import { reveal } from "../../../components/openbao/keys/concealed";
-import { StillWaiting } from "../../../components/run/until";
-import { compareCutover } from "../../../components/steps/cutover/compareCutover";
-import { unseal } from "../../../components/steps/cutover/unseal";
-import { rollbackCompare } from "../../../components/steps/rollback/rollbackCompare";
-import { runPhases } from "../../../components/steps/runStep";
-import { comparing } from "../../support/fakes/comparing";
-import { intercepted, peer } from "../../support/fakes/fakeOpenBao";
-import { asColleague, WITHOUT_TOKEN } from "../../support/takeOver/colleague";
-import { keyFileWith } from "../../support/fixtures/keyFiles";
-import { pausedOnRaft } from "../../support/fixtures/stepContext";
-import { printed } from "../../support/printed";
-import { refuses, rejection } from "../../support/refuses";
+import { openRequest } from "../../../components/gate/status/advice.ts";
+import { reveal } from "../../../components/openbao/keys/concealed.ts";
+import { StillWaiting } from "../../../components/run/until.ts";
+import { compareCutover } from "../../../components/steps/cutover/compareCutover.ts";
+import { unseal } from "../../../components/steps/cutover/unseal.ts";
+import { rollbackCompare } from "../../../components/steps/rollback/rollbackCompare.ts";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import { comparing } from "../../support/fakes/comparing.ts";
+import { intercepted, peer } from "../../support/fakes/fakeOpenBao.ts";
+import { asColleague, WITHOUT_TOKEN } from "../../support/takeOver/colleague.ts";
+import { keyFileWith } from "../../support/fixtures/keyFiles.ts";
+import { pausedOnRaft } from "../../support/fixtures/stepContext.ts";
+import { printed } from "../../support/printed.ts";
+import { refuses, rejection } from "../../support/refuses.ts";
 
 const OWN_TOKEN = "s.colleagueColleague0000001";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import wrapAnsi from "wrap-ansi";
-import { prose } from "../../../components/text/prose";
-import { propertyRuns } from "../../support/propertyRuns";
+import { prose } from "../../../components/text/prose.ts";
+import { propertyRuns } from "../../support/propertyRuns.ts";
 
 describe("the function prose, which wraps text for the terminal,", () => {
   it("breaks plain words into the same lines as wrap-ansi", async () => {

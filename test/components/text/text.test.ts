@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { amount, cutLines, reportLine } from "../../../components/text/text";
+import { amount, cutLines, reportLine } from "../../../components/text/text.ts";
 
 /**
  * Pulumi's command plugin reads a step's output with Go's bufio.Scanner, which stops at a line of more bytes

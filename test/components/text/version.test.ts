@@ -4,7 +4,7 @@ import {
   isAtLeast,
   isKnownToBeOlder,
   versionNumbers,
-} from "../../../components/text/version";
+} from "../../../components/text/version.ts";
 
 describe("a version", () => {
   it('is parsed into its leading numbers, and text such as "latest" has none', () =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from "node:http";
 import { text } from "node:stream/consumers";
-import { until } from "../../../components/run/until";
+import { until } from "../../../components/run/until.ts";
 
 /** The status of a request that was abandoned, or whose connection has failed. */
 export const NO_ANSWER = 0;

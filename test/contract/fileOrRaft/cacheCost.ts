@@ -1,9 +1,9 @@
 // Prints the leader's CPU time for a KV read and for an encryption, with and without `disable_cache`. It needs Linux.
 import { readFileSync } from "node:fs";
-import { textAt } from "../../../components/cluster/fields";
-import { ApiClient, atOnce, secretOf } from "./apiClient";
-import { Installation } from "./installation";
-import { encrypt } from "./transitKeys";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { ApiClient, atOnce, secretOf } from "./apiClient.ts";
+import { Installation } from "./installation.ts";
+import { encrypt } from "./transitKeys.ts";
 
 const SAMPLE_MS = 5000;
 const CLIENTS = 4;

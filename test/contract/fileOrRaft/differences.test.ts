@@ -7,11 +7,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { booleanAt, textAt, textsAt } from "../../../components/cluster/fields";
-import { DEFAULT_MAX_ENTRY_BYTES, entryLimit } from "../../../components/run/entrySize";
-import { HAS_FILE_STORAGE, isBaoSince } from "../../support/realServer/baoBinary";
-import { atOnce, NO_ANSWER, secretOf, waitFor, type ApiClient } from "./apiClient";
-import { Installation } from "./installation";
+import { booleanAt, textAt, textsAt } from "../../../components/cluster/fields.ts";
+import { DEFAULT_MAX_ENTRY_BYTES, entryLimit } from "../../../components/run/entrySize.ts";
+import { HAS_FILE_STORAGE, isBaoSince } from "../../support/realServer/baoBinary.ts";
+import { atOnce, NO_ANSWER, secretOf, waitFor, type ApiClient } from "./apiClient.ts";
+import { Installation } from "./installation.ts";
 import {
   canDecrypt,
   encrypt,
@@ -19,7 +19,7 @@ import {
   encryptAfterLostRotation,
   PLAINTEXT,
   type Encrypted,
-} from "./transitKeys";
+} from "./transitKeys.ts";
 
 const SETTINGS = {
   top: 'audit "file" "log" {\n options {\n file_path = "audit.log"\n }\n}',

@@ -2,14 +2,14 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { raftConfig } from "../../../components/openbao/config/raftConfig";
-import { podHost, type RaftTuning } from "../../../components/openbao/config/retryJoin";
-import { raftPeers, sealStatus, unseal } from "../../../components/openbao/openBaoStatus";
-import { afterTests } from "../../support/cleanUp";
-import { baoBinary, ensureBao, HAS_FILE_STORAGE } from "../../support/realServer/baoBinary";
-import { initialised, RealBao, type Keys } from "../../support/realServer/realBao";
-import { tempFolder } from "../../support/tempFolder";
-import { ApiClient, waitFor } from "./apiClient";
+import { raftConfig } from "../../../components/openbao/config/raftConfig.ts";
+import { podHost, type RaftTuning } from "../../../components/openbao/config/retryJoin.ts";
+import { raftPeers, sealStatus, unseal } from "../../../components/openbao/openBaoStatus.ts";
+import { afterTests } from "../../support/cleanUp.ts";
+import { baoBinary, ensureBao, HAS_FILE_STORAGE } from "../../support/realServer/baoBinary.ts";
+import { initialised, RealBao, type Keys } from "../../support/realServer/realBao.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { ApiClient, waitFor } from "./apiClient.ts";
 
 /** Lines that are added to the source server's config. */
 interface Settings {

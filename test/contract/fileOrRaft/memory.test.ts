@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { textAt } from "../../../components/cluster/fields";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { listAffectedMounts } from "../../../components/openbao/differences/affectedMounts";
-import { findUnsaltedMounts, writeFirstSecret } from "../../../components/openbao/differences/kvSalt";
-import { findCachingMounts, storeListedKeys } from "../../../components/openbao/differences/unstoredKeys";
-import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize";
-import { secretOf } from "./apiClient";
-import { Installation } from "./installation";
-import { canDecrypt, encryptAfterLostRotation } from "./transitKeys";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { listAffectedMounts } from "../../../components/openbao/differences/affectedMounts.ts";
+import { findUnsaltedMounts, writeFirstSecret } from "../../../components/openbao/differences/kvSalt.ts";
+import { findCachingMounts, storeListedKeys } from "../../../components/openbao/differences/unstoredKeys.ts";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize.ts";
+import { secretOf } from "./apiClient.ts";
+import { Installation } from "./installation.ts";
+import { canDecrypt, encryptAfterLostRotation } from "./transitKeys.ts";
 
 const SECONDS = 60;
 const ON_SOURCE = ["described/", "fresh/", "guarded/"];

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { textAt } from "../../../components/cluster/fields";
-import { afterTests } from "../../support/cleanUp";
-import { needsFileStorage } from "../../support/realServer/baoBinary";
-import { FakePostgres } from "../fakePostgres";
-import { atOnce, inTurn, NO_ANSWER, secretOf, waitFor, type ApiClient } from "./apiClient";
-import { Installation } from "./installation";
-import { canDecrypt, encrypt, rotateTwice } from "./transitKeys";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { afterTests } from "../../support/cleanUp.ts";
+import { needsFileStorage } from "../../support/realServer/baoBinary.ts";
+import { FakePostgres } from "../fakePostgres.ts";
+import { atOnce, inTurn, NO_ANSWER, secretOf, waitFor, type ApiClient } from "./apiClient.ts";
+import { Installation } from "./installation.ts";
+import { canDecrypt, encrypt, rotateTwice } from "./transitKeys.ts";
 
 const { describe } = needsFileStorage();
 

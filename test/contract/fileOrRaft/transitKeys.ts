@@ -1,7 +1,7 @@
 // The requests that leave a transit key, or its newest version, only in the memory of a leader on Raft.
 import assert from "node:assert/strict";
-import { numberAt, textAt } from "../../../components/cluster/fields";
-import { atOnce, type ApiClient } from "./apiClient";
+import { numberAt, textAt } from "../../../components/cluster/fields.ts";
+import { atOnce, type ApiClient } from "./apiClient.ts";
 
 export const PLAINTEXT = { plaintext: Buffer.from("a customer's address").toString("base64") };
 

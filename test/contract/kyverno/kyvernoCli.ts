@@ -4,10 +4,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { listAt, nameOf, textAt } from "../../../components/cluster/fields";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { tempFolder } from "../../support/tempFolder";
+import { listAt, nameOf, textAt } from "../../../components/cluster/fields.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 export function objectsIn(text: string): KubeObject[] {
   return parseAllDocuments(text).flatMap((document) => (document.toJS() as KubeObject | null) ?? []);
@@ -15,7 +15,7 @@ export function objectsIn(text: string): KubeObject[] {
 
 /** Returns the policies of a file, whose path may be relative to this folder. */
 export function policiesOf(file: string): KubeObject[] {
-  return objectsIn(readFileSync(resolve(__dirname, file), "utf8"));
+  return objectsIn(readFileSync(resolve(import.meta.dirname, file), "utf8"));
 }
 
 /** The result of one rule for one object. */

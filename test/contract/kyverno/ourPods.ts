@@ -1,17 +1,17 @@
 // Builds every kind of pod and Job that this program creates, from the StatefulSet of the sample platform.
 import type { V1Job, V1Node, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { join } from "node:path";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { templateWithCopy } from "../../../components/jobs/copyTemplate";
-import { buildJob } from "../../../components/jobs/nodeJob";
-import * as jobs from "../../../components/jobs/stepJobs";
-import { podOfSet } from "../../../components/server/nextPod";
-import { buildTestPod, placeOfNewPod } from "../../../components/server/successor/testPod";
-import { plannedJobs, plannedProbes, plannedVolumeJobs } from "../../../components/steps/plannedPods";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { helmValuesText } from "../../../rehearsal/source/platformFiles";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { render } from "../valueRemedies/rendering";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { templateWithCopy } from "../../../components/jobs/copyTemplate.ts";
+import { buildJob } from "../../../components/jobs/nodeJob.ts";
+import * as jobs from "../../../components/jobs/stepJobs.ts";
+import { podOfSet } from "../../../components/server/nextPod.ts";
+import { buildTestPod, placeOfNewPod } from "../../../components/server/successor/testPod.ts";
+import { plannedJobs, plannedProbes, plannedVolumeJobs } from "../../../components/steps/plannedPods.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { helmValuesText } from "../../../rehearsal/source/platformFiles.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { render } from "../valueRemedies/rendering.ts";
 
 const CHART = process.env["OPENBAO_CHART"] ?? join(PROJECT_ROOT, "rehearsal/standins/chart/openbao");
 const NODES: V1Node[] = ["a", "b", "c"].map((name) => ({

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { VALUES } from "../../../components/chart/values";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { VALUES } from "../../../components/chart/values.ts";
 
 export interface Mention {
   readonly file: string;

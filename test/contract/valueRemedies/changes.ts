@@ -1,7 +1,7 @@
 // Lists, for each Helm value that a message or the manual names, the advised change and the fields that it
 // may affect.
 import { stringify } from "yaml";
-import { mergedChanges } from "../../../components/release/values/mergeValues";
+import { mergedChanges } from "../../../components/release/values/mergeValues.ts";
 
 export type Values = Record<string, unknown>;
 

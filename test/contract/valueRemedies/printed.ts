@@ -1,21 +1,21 @@
 // Each remedy that prints Helm values to copy, and what those values may affect.
-import type { MigrationConfig } from "../../../components/config/configSchema";
-import type { Remedy } from "../../../components/config/remedy";
-import { clientServices } from "../../../components/gate/availability/clientServices";
-import { protectClients } from "../../../components/gate/availability/protectClients";
-import { resolveRemedy } from "../../../components/gate/checks/check";
-import { checks } from "../../../components/gate/checks/checks";
-import { haSteps, storeSteps } from "../../../components/gate/checks/storage/storeRemedies";
-import type { ClusterState } from "../../../components/gate/read/clusterState";
-import { storePlace } from "../../../components/gate/read/storage/readDataVolume";
-import { HA_MODE, RAFT, type Values } from "./changes";
-import { enlargeTemplates } from "../../../components/gate/checks/storage/claimSizeCheck";
-import { editsBetween } from "../../../components/release/edits/edit";
-import { judgeEdits } from "../../../components/release/edits/lostEdits";
-import { fluxRelease } from "../../../components/release/flux/helmRelease";
-import { contentOf } from "../../../components/release/record/manifestObjects";
-import { keepFileStorage } from "../../../components/gate/diagnosis/keepFileStorage";
-import { missingFileRemedy } from "../../../components/server/missingFileRemedy";
+import type { MigrationConfig } from "../../../components/config/configSchema.ts";
+import type { Remedy } from "../../../components/config/remedy.ts";
+import { clientServices } from "../../../components/gate/availability/clientServices.ts";
+import { protectClients } from "../../../components/gate/availability/protectClients.ts";
+import { resolveRemedy } from "../../../components/gate/checks/check.ts";
+import { checks } from "../../../components/gate/checks/checks.ts";
+import { haSteps, storeSteps } from "../../../components/gate/checks/storage/storeRemedies.ts";
+import type { ClusterState } from "../../../components/gate/read/clusterState.ts";
+import { storePlace } from "../../../components/gate/read/storage/readDataVolume.ts";
+import { HA_MODE, RAFT, type Values } from "./changes.ts";
+import { enlargeTemplates } from "../../../components/gate/checks/storage/claimSizeCheck.ts";
+import { editsBetween } from "../../../components/release/edits/edit.ts";
+import { judgeEdits } from "../../../components/release/edits/lostEdits.ts";
+import { fluxRelease } from "../../../components/release/flux/helmRelease.ts";
+import { contentOf } from "../../../components/release/record/manifestObjects.ts";
+import { keepFileStorage } from "../../../components/gate/diagnosis/keepFileStorage.ts";
+import { missingFileRemedy } from "../../../components/server/missingFileRemedy.ts";
 
 export interface PrintedRemedy {
   /** The file that prints the values, relative to components/gate. */

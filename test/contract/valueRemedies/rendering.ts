@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { nameOf, textAt } from "../../../components/cluster/fields";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { tempFolder } from "../../support/tempFolder";
+import { nameOf, textAt } from "../../../components/cluster/fields.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 /** The rendered objects, by "KIND/NAME". */
 export type Rendering = Readonly<Record<string, Record<string, unknown>>>;

@@ -2,33 +2,33 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { at, textAt } from "../../../components/cluster/fields";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import { COMPARE_OPTIONS, diffPatch } from "../../../components/release/argocd/compareOptions";
+import { at, textAt } from "../../../components/cluster/fields.ts";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { COMPARE_OPTIONS, diffPatch } from "../../../components/release/argocd/compareOptions.ts";
 import {
   blockPatch,
   isBlocked,
   NOTICE_TYPE,
   unblockPatch,
-} from "../../../components/release/argocd/syncBlock";
+} from "../../../components/release/argocd/syncBlock.ts";
 import {
   isSynced,
   PARENT_APPLICATION,
   refresh,
   SERVER_APPLICATION,
   waitForApplication,
-} from "../../../rehearsal/argoCd/applications";
-import { installArgoCd, startArgoCd } from "../../../rehearsal/argoCd/controller";
-import { commitsIn, publishForArgoCd, type GitRepository } from "../../../rehearsal/argoCd/gitRepository";
-import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
-import { waitFor } from "../../../rehearsal/cluster/waitFor";
-import { applicationsIn } from "../../../rehearsal/objects/gitOps";
-import { ignoreStatus } from "../../../rehearsal/objects/requests";
-import { makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
-import type { Application, Operation } from "../../../rehearsal/standins/argoCd/argoCd";
-import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
+} from "../../../rehearsal/argoCd/applications.ts";
+import { installArgoCd, startArgoCd } from "../../../rehearsal/argoCd/controller.ts";
+import { commitsIn, publishForArgoCd, type GitRepository } from "../../../rehearsal/argoCd/gitRepository.ts";
+import { kubeconfigPath } from "../../../rehearsal/cluster/layout.ts";
+import { waitFor } from "../../../rehearsal/cluster/waitFor.ts";
+import { applicationsIn } from "../../../rehearsal/objects/gitOps.ts";
+import { ignoreStatus } from "../../../rehearsal/objects/requests.ts";
+import { makePlatformCheckout } from "../../../rehearsal/source/platformCheckout.ts";
+import { chartFor } from "../../../rehearsal/source/sourceChart.ts";
+import type { Application, Operation } from "../../../rehearsal/standins/argoCd/argoCd.ts";
+import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
 
 /**
  * Tests the behaviour of Argo CD on which the migration relies, with the same assertions for the real

@@ -1,15 +1,15 @@
 // Only the real API server shows what a server-side apply does with the managedFields that step hand-back has written.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { disowningPatch } from "../../../components/cluster/fieldOwners";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import { ownersNow } from "../../../components/release/flux/fieldConflicts";
-import { helmReleasePatch } from "../../../components/release/flux/fluxHandBack";
-import type { HelmRelease } from "../../../components/release/flux/helmRelease";
-import { releasePath } from "../../../components/release/releaseReader";
-import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
-import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
-import { toolPath } from "../../../rehearsal/tools/tools";
+import { disowningPatch } from "../../../components/cluster/fieldOwners.ts";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { ownersNow } from "../../../components/release/flux/fieldConflicts.ts";
+import { helmReleasePatch } from "../../../components/release/flux/fluxHandBack.ts";
+import type { HelmRelease } from "../../../components/release/flux/helmRelease.ts";
+import { releasePath } from "../../../components/release/releaseReader.ts";
+import { kubeconfigPath } from "../../../rehearsal/cluster/layout.ts";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
 
 const NAME = { namespace: "default", release: "handed-back", delivery: "flux" } as const;
 const PATH = releasePath(NAME);

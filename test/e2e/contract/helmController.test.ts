@@ -12,16 +12,16 @@ import {
   PolicyV1Api,
   setHeaderOptions,
 } from "@kubernetes/client-node";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
-import { findCondition } from "../../../rehearsal/standins/helmController/conditions";
-import { helmReleaseApi, type HelmRelease } from "../../../rehearsal/standins/helmController/helmRelease";
-import { decodeRelease, encodeRelease } from "../../../rehearsal/standins/helmController/releaseStorage";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { findCondition } from "../../../rehearsal/standins/helmController/conditions.ts";
+import { helmReleaseApi, type HelmRelease } from "../../../rehearsal/standins/helmController/helmRelease.ts";
+import { decodeRelease, encodeRelease } from "../../../rehearsal/standins/helmController/releaseStorage.ts";
 import {
   startHelmController,
   type RunningHelmController,
-} from "../../../rehearsal/standins/helmController/start";
+} from "../../../rehearsal/standins/helmController/start.ts";
 
 /**
  * Tests the behaviour of Flux's helm-controller on which the migration relies. It needs a live cluster:

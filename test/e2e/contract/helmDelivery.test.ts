@@ -4,36 +4,36 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, delimiter, join } from "node:path";
 import { stringify } from "yaml";
-import { kubeClient, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { helmDelivery } from "../../../components/release/helm/helmDelivery";
-import { plainRelease } from "../../../components/release/record/helmName";
+import { kubeClient, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { helmDelivery } from "../../../components/release/helm/helmDelivery.ts";
+import { plainRelease } from "../../../components/release/record/helmName.ts";
 import {
   deployedOf,
   helmRecord,
   helmRevisions,
   labelFor,
   REVISION_LABEL,
-} from "../../../components/release/record/helmRecord";
-import { compareObjects } from "../../../components/steps/land/objectDrift";
-import { contentOf } from "../../../components/release/record/manifestObjects";
-import { readRelease } from "../../../components/release/releaseReader";
-import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
-import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";
-import { raftLayer } from "../../../components/release/values/raftLayer";
-import type { AnyContext } from "../../../components/run/step";
-import { until } from "../../../components/run/until";
-import { detectDrift } from "../../../rehearsal/standins/helmController/detectDrift";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { LAYER_KEY, LAYERS } from "../../../components/release/values/layers";
-import { foreignRevisions } from "../../../components/release/helm/plainHelmRelease";
-import { placeOf } from "../../../components/release/edits/edit";
-import { liveServerObjects } from "../../../components/release/edits/liveObject";
-import { fieldChanges } from "../../../components/release/record/fieldDrift";
+} from "../../../components/release/record/helmRecord.ts";
+import { compareObjects } from "../../../components/steps/land/objectDrift.ts";
+import { contentOf } from "../../../components/release/record/manifestObjects.ts";
+import { readRelease } from "../../../components/release/releaseReader.ts";
+import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm.ts";
+import { readHelm } from "../../../components/gate/deliveries/helm/readHelm.ts";
+import { raftLayer } from "../../../components/release/values/raftLayer.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { until } from "../../../components/run/until.ts";
+import { detectDrift } from "../../../rehearsal/standins/helmController/detectDrift.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { LAYER_KEY, LAYERS } from "../../../components/release/values/layers.ts";
+import { foreignRevisions } from "../../../components/release/helm/plainHelmRelease.ts";
+import { placeOf } from "../../../components/release/edits/edit.ts";
+import { liveServerObjects } from "../../../components/release/edits/liveObject.ts";
+import { fieldChanges } from "../../../components/release/record/fieldDrift.ts";
 
 /**
  * Tests the behaviour of the real Helm on which delivery helm relies. It needs a live API server:
@@ -44,7 +44,7 @@ import { fieldChanges } from "../../../components/release/record/fieldDrift";
 const namespace = "helmdeliverytest";
 const NAME = { namespace, release: "openbao", delivery: "helm" as const };
 const kubeconfig = process.env["CONTRACT_KUBECONFIG"] ?? cacheDir("cluster", "admin.kubeconfig");
-const chart = join(__dirname, "../../../rehearsal/standins/chart/openbao");
+const chart = join(import.meta.dirname, "../../../rehearsal/standins/chart/openbao");
 const boundMs = 60_000;
 const values = {
   injector: { enabled: false },

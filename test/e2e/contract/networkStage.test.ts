@@ -2,27 +2,27 @@
 // checks and step network-probe directly. The probe pods have fixed names, so each case has its own namespace.
 import assert from "node:assert/strict";
 import { delimiter, dirname, join } from "node:path";
-import { Journal } from "../../../components/cluster/journal";
-import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { policiesPath, PROBE_LABEL } from "../../../components/cluster/networkPolicies";
-import { networkPolicyObject, type Direction } from "../../../components/cluster/raftPolicyObjects";
-import { evaluate } from "../../../components/gate/evaluate";
-import { readClusterState } from "../../../components/gate/read/clusterState";
-import { runHelm } from "../../../components/release/helm/runHelm";
-import { until } from "../../../components/run/until";
-import { networkProbe } from "../../../components/steps/network/networkProbe";
-import { runPhases } from "../../../components/steps/runStep";
-import { DELAY_ANNOTATION } from "../../../rehearsal/standins/networkPolicy/latePods";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { openBaoInPod } from "../../../rehearsal/cluster/servers";
+import { Journal } from "../../../components/cluster/journal.ts";
+import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { policiesPath, PROBE_LABEL } from "../../../components/cluster/networkPolicies.ts";
+import { networkPolicyObject, type Direction } from "../../../components/cluster/raftPolicyObjects.ts";
+import { evaluate } from "../../../components/gate/evaluate.ts";
+import { readClusterState } from "../../../components/gate/read/clusterState.ts";
+import { runHelm } from "../../../components/release/helm/runHelm.ts";
+import { until } from "../../../components/run/until.ts";
+import { networkProbe } from "../../../components/steps/network/networkProbe.ts";
+import { runPhases } from "../../../components/steps/runStep.ts";
+import { DELAY_ANNOTATION } from "../../../rehearsal/standins/networkPolicy/latePods.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers.ts";
 
 const kubeconfig = cacheDir("cluster", "admin.kubeconfig");
-const chart = join(__dirname, "../../../rehearsal/standins/chart/openbao");
+const chart = join(import.meta.dirname, "../../../rehearsal/standins/chart/openbao");
 const SECONDS = 120;
 
 const SERVERS = { matchLabels: { component: "server" } };

@@ -2,21 +2,21 @@
 // program to replace the pod. The API server, the scheduler and the kubelet are real.
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
-import { Journal } from "../../../components/cluster/journal";
-import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { podsPath, secretsPath, statefulSetsPath } from "../../../components/cluster/paths";
-import { sealStatusIfUp } from "../../../components/openbao/openBaoStatus";
-import { until } from "../../../components/run/until";
-import { replacePod } from "../../../components/server/podControl";
-import { proveSuccessors } from "../../../components/server/successor/prove";
-import { MARK } from "../../../rehearsal/cluster/healMachine";
-import { openBaoInPod } from "../../../rehearsal/cluster/servers";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { refuses } from "../../support/refuses";
+import { Journal } from "../../../components/cluster/journal.ts";
+import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { podsPath, secretsPath, statefulSetsPath } from "../../../components/cluster/paths.ts";
+import { sealStatusIfUp } from "../../../components/openbao/openBaoStatus.ts";
+import { until } from "../../../components/run/until.ts";
+import { replacePod } from "../../../components/server/podControl.ts";
+import { proveSuccessors } from "../../../components/server/successor/prove.ts";
+import { MARK } from "../../../rehearsal/cluster/healMachine.ts";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { refuses } from "../../support/refuses.ts";
 
 const SECONDS = 120;
 const namespace = `nextpodtest-${process.pid}`;

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
 import * as fc from "fast-check";
-import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { podsPath } from "../../../components/cluster/paths";
-import { until } from "../../../components/run/until";
-import { nodesFor } from "../../../components/server/successor/followerPlaces";
-import { readSurroundings } from "../../../components/server/successor/placement";
-import { cacheDir } from "../../../rehearsal/tools/cache";
+import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import { until } from "../../../components/run/until.ts";
+import { nodesFor } from "../../../components/server/successor/followerPlaces.ts";
+import { readSurroundings } from "../../../components/server/successor/placement.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
 
 const namespace = `neighbourtest-${process.pid}`;
 const PODS = podsPath(namespace);

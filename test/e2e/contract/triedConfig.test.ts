@@ -3,19 +3,19 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { kubeClient } from "../../../components/cluster/kubeClient";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { configValue } from "../../../components/openbao/config/configValue";
-import type { AnyContext } from "../../../components/run/step";
-import { refuseUntriedConfig } from "../../../components/steps/cutover/triedConfig";
-import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { kubeClient } from "../../../components/cluster/kubeClient.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { configValue } from "../../../components/openbao/config/configValue.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { refuseUntriedConfig } from "../../../components/steps/cutover/triedConfig.ts";
+import { OPENBAO_VERSION } from "../../../rehearsal/objects/names.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 const namespace = `triedconfigtest-${process.pid}`;
 const kubeconfig = process.env["CONTRACT_KUBECONFIG"] ?? cacheDir("cluster", "admin.kubeconfig");
-const chart = join(__dirname, "../../../rehearsal/standins/chart/openbao");
+const chart = join(import.meta.dirname, "../../../rehearsal/standins/chart/openbao");
 const ADDED = "disable_mlock = true\n";
 const RENDERED = `${ADDED}api_addr = "http://{{ GetPrivateIP }}:8200"
 listener "tcp" { tls_disable = 1 }

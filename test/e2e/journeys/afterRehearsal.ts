@@ -1,26 +1,26 @@
 // These tests continue on the cluster after a rehearsal has passed stage land.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { MIGRATION_STAGES } from "../../../components/config/configSchema";
-import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
-import { PLATFORM_NAMES, PODS } from "../../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
-import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leaks/leakWatch";
-import { changedNothing } from "../../../rehearsal/pulumi/runStages";
-import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import { installSource, removeSource } from "../../../rehearsal/source/install";
-import { shellInPod } from "../../../rehearsal/source/podShell";
-import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
+import { MIGRATION_STAGES } from "../../../components/config/configSchema.ts";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel.ts";
+import { PLATFORM_NAMES, PODS } from "../../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { kubeconfigPath } from "../../../rehearsal/cluster/cluster.ts";
+import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leaks/leakWatch.ts";
+import { changedNothing } from "../../../rehearsal/pulumi/runStages.ts";
+import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { installSource, removeSource } from "../../../rehearsal/source/install.ts";
+import { shellInPod } from "../../../rehearsal/source/podShell.ts";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
 import {
   startHelmController,
   type RunningHelmController,
-} from "../../../rehearsal/standins/helmController/start";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { reportOf, type RehearsedRun } from "../../support/onCluster/rehearsedRun";
-import { missingContent, restartDeeds, restartServers } from "../../support/onCluster/restartServers";
+} from "../../../rehearsal/standins/helmController/start.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { reportOf, type RehearsedRun } from "../../support/onCluster/rehearsedRun.ts";
+import { missingContent, restartDeeds, restartServers } from "../../support/onCluster/restartServers.ts";
 
 /** With this config, a stack uses the evidence of the rehearsal's stack dev. */
 const DEV = { rehearsal: { stack: "organization/openbao-migration/dev" } };

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
-import { textAt } from "../../../components/cluster/fields";
-import { isEntryOf, readJournal } from "../../../components/cluster/journal";
-import { COMPARE_OPTIONS } from "../../../components/release/argocd/compareOptions";
-import { NOTICE_TYPE } from "../../../components/release/argocd/syncBlock";
-import { until } from "../../../components/run/until";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun.ts";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { isEntryOf, readJournal } from "../../../components/cluster/journal.ts";
+import { COMPARE_OPTIONS } from "../../../components/release/argocd/compareOptions.ts";
+import { NOTICE_TYPE } from "../../../components/release/argocd/syncBlock.ts";
+import { until } from "../../../components/run/until.ts";
 import {
   IGNORE_SYNC_POLICY,
   isSynced,
@@ -16,18 +16,18 @@ import {
   refresh,
   SERVER_APPLICATION,
   waitForApplication,
-} from "../../../rehearsal/argoCd/applications";
-import { USE_OLDEST } from "../../../rehearsal/argoCd/controller";
-import { ArgoCdReview } from "../../../rehearsal/claims/argoCdReview";
-import type { Claim } from "../../../rehearsal/claims/claim";
-import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
-import { readLoadLog } from "../../../rehearsal/load/clientLoad";
-import { failedRequests } from "../../../rehearsal/load/loadLog";
-import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { ArgoCdUser } from "../../support/onCluster/argoCdUser";
+} from "../../../rehearsal/argoCd/applications.ts";
+import { USE_OLDEST } from "../../../rehearsal/argoCd/controller.ts";
+import { ArgoCdReview } from "../../../rehearsal/claims/argoCdReview.ts";
+import type { Claim } from "../../../rehearsal/claims/claim.ts";
+import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim.ts";
+import { readLoadLog } from "../../../rehearsal/load/clientLoad.ts";
+import { failedRequests } from "../../../rehearsal/load/loadLog.ts";
+import { APPLICATIONS } from "../../../rehearsal/objects/gitOps.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { VALUES_FILE } from "../../../rehearsal/source/platformFiles.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
+import { ArgoCdUser } from "../../support/onCluster/argoCdUser.ts";
 
 const hasMicromamba = executablesOnPath("micromamba").length > 0;
 

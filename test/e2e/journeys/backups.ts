@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { commandsOf } from "../../support/newUser/documentedCommands";
+import { commandsOf } from "../../support/newUser/documentedCommands.ts";
 
 /** The namespace and name of each secret. One name is too long for the header of a tar archive. */
 const SECRETS = [

@@ -5,27 +5,27 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { lastDone, readJournal } from "../../../components/cluster/journal";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import { VERBOSE } from "../../../components/gate/report";
-import { filesWith, encodingsOf, textsWith } from "../../../rehearsal/claims/leaks/leakScan";
-import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
-import { SAME_CLUSTER } from "../../../rehearsal/like/likeness";
-import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { listIfKnown } from "../../../rehearsal/objects/requests";
-import type { RunReport } from "../../../rehearsal/report/runReport";
-import { SOURCE_NAMESPACES } from "../../../rehearsal/source/install";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { laptopUser, type User } from "../../support/newUser/laptopUser";
+import { lastDone, readJournal } from "../../../components/cluster/journal.ts";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { VERBOSE } from "../../../components/gate/report.ts";
+import { filesWith, encodingsOf, textsWith } from "../../../rehearsal/claims/leaks/leakScan.ts";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster.ts";
+import { SAME_CLUSTER } from "../../../rehearsal/like/likeness.ts";
+import { OPENBAO_VERSION } from "../../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { listIfKnown } from "../../../rehearsal/objects/requests.ts";
+import type { RunReport } from "../../../rehearsal/report/runReport.ts";
+import { SOURCE_NAMESPACES } from "../../../rehearsal/source/install.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
+import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { laptopUser, type User } from "../../support/newUser/laptopUser.ts";
 import {
   fluxProduction,
   removeProduction,
   type ProductionServer,
-} from "../../support/onCluster/productionServer";
-import { LIGHT_LOAD } from "../../../rehearsal/load/clientLoad";
-import { assertEveryClaimHolds } from "../../support/onCluster/rehearsedRun";
+} from "../../support/onCluster/productionServer.ts";
+import { LIGHT_LOAD } from "../../../rehearsal/load/clientLoad.ts";
+import { assertEveryClaimHolds } from "../../support/onCluster/rehearsedRun.ts";
 
 const COLLECTIONS = [
   ...["secrets", "configmaps", "pods", "services", "events"].map((plural) => ["/api/v1", plural]),

@@ -6,28 +6,28 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { listAt, at } from "../../../components/cluster/fields";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { runHelm } from "../../../components/release/helm/runHelm";
-import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
-import { until } from "../../../components/run/until";
-import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
-import { openBaoInPod } from "../../../rehearsal/cluster/servers";
-import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
-import { setReclaimPolicy } from "../../../rehearsal/objects/namespaces";
-import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { commandsOf } from "../../support/newUser/documentedCommands";
-import { fileStorageChart } from "../../support/onCluster/fileStorageChart";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { listAt, at } from "../../../components/cluster/fields.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { runHelm } from "../../../components/release/helm/runHelm.ts";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel.ts";
+import { until } from "../../../components/run/until.ts";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster.ts";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers.ts";
+import { OPENBAO_VERSION } from "../../../rehearsal/objects/names.ts";
+import { setReclaimPolicy } from "../../../rehearsal/objects/namespaces.ts";
+import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { commandsOf } from "../../support/newUser/documentedCommands.ts";
+import { fileStorageChart } from "../../support/onCluster/fileStorageChart.ts";
 import {
   BESIDE_THE_REHEARSAL,
   fillWithKeySecret,
   removeProduction,
-} from "../../support/onCluster/productionServer";
+} from "../../support/onCluster/productionServer.ts";
 
 const WAIT_SECONDS = 300;
 const PAGE = "lost-quorum.md";

@@ -6,15 +6,15 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "nod
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parse, stringify } from "yaml";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
-import { pulumiEnv, toolPath } from "../../../rehearsal/tools/tools";
-import { tempFolder } from "../../support/tempFolder";
-import { atTerminal } from "../../support/newUser/atTerminal";
-import { newestTools } from "../../support/newUser/newestTools";
-import { runsIn } from "../../scopes";
-import { fileStorageChart } from "../../support/onCluster/fileStorageChart";
-import { backupTests, WRITE_BACKUP_CONTENT } from "./backups";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { kubeconfigPath } from "../../../rehearsal/cluster/cluster.ts";
+import { pulumiEnv, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { atTerminal } from "../../support/newUser/atTerminal.ts";
+import { newestTools } from "../../support/newUser/newestTools.ts";
+import { runsIn } from "../../scopes.ts";
+import { fileStorageChart } from "../../support/onCluster/fileStorageChart.ts";
+import { backupTests, WRITE_BACKUP_CONTENT } from "./backups.ts";
 
 const SERVER_VALUES = {
   image: { tag: "2.4.0", pullPolicy: "IfNotPresent" },

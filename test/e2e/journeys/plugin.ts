@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { delimiter, dirname } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
-import { PulumiStack, type PulumiRun } from "../../../rehearsal/pulumi/pulumiStack";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { MOUNT, NOTE, PLUGIN, PluginInstallation } from "../../support/onCluster/pluginInstallation";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster.ts";
+import { PulumiStack, type PulumiRun } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { chartFor } from "../../../rehearsal/source/sourceChart.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { MOUNT, NOTE, PLUGIN, PluginInstallation } from "../../support/onCluster/pluginInstallation.ts";
 
 export function copiedPlugin(): void {
   const runDir = cacheDir("runs", `plugin-${Date.now()}`);

@@ -2,18 +2,18 @@
 // before it ended. The official chart is taken from OPENBAO_CHART; without it, the stand-in.
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
-import { at } from "../../../components/cluster/fields";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
-import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
-import { startHelmController } from "../../../rehearsal/standins/helmController/start";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { removeProduction } from "../../support/onCluster/productionServer";
-import { Installation } from "../../support/sharedBase/installation";
-import { overlayApplier, type OverlayApplier } from "../../support/sharedBase/overlayApplier";
-import { BASE_RELEASE, patchOf, SharedRepository } from "../../support/sharedBase/sharedRepository";
+import { at } from "../../../components/cluster/fields.ts";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster.ts";
+import { chartFor } from "../../../rehearsal/source/sourceChart.ts";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { startHelmController } from "../../../rehearsal/standins/helmController/start.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { removeProduction } from "../../support/onCluster/productionServer.ts";
+import { Installation } from "../../support/sharedBase/installation.ts";
+import { overlayApplier, type OverlayApplier } from "../../support/sharedBase/overlayApplier.ts";
+import { BASE_RELEASE, patchOf, SharedRepository } from "../../support/sharedBase/sharedRepository.ts";
 
 export function stagingThenProduction(): void {
   const runDir = cacheDir("runs", `staging-then-production-${Date.now()}`);

@@ -1,18 +1,18 @@
 // A released version begins a migration on the cluster, and this checkout continues it. test/upgrades replays the
 // other releases and points from their records.
 import assert from "node:assert/strict";
-import { at } from "../../../components/cluster/fields";
-import type { Stage } from "../../../components/config/configSchema";
-import { sealStatus } from "../../../components/openbao/openBaoStatus";
-import { fileStorageClaims } from "../../../rehearsal/claims/fileStorageClaim";
-import { withServer } from "../../../rehearsal/cluster/servers";
-import { PLATFORM_NAMES } from "../../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { changedNothing, summaryOf } from "../../../rehearsal/pulumi/runStages";
-import { readSourceRootToken } from "../../../rehearsal/source/tokens";
-import { verifySource } from "../../../rehearsal/source/verifySource";
-import { CONTENT, looksAgain, type Point } from "../../upgrades/record";
-import { passed, ReleasedMigration } from "../../upgrades/releasedMigration";
+import { at } from "../../../components/cluster/fields.ts";
+import type { Stage } from "../../../components/config/configSchema.ts";
+import { sealStatus } from "../../../components/openbao/openBaoStatus.ts";
+import { fileStorageClaims } from "../../../rehearsal/claims/fileStorageClaim.ts";
+import { withServer } from "../../../rehearsal/cluster/servers.ts";
+import { PLATFORM_NAMES } from "../../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { changedNothing, summaryOf } from "../../../rehearsal/pulumi/runStages.ts";
+import { readSourceRootToken } from "../../../rehearsal/source/tokens.ts";
+import { verifySource } from "../../../rehearsal/source/verifySource.ts";
+import { CONTENT, looksAgain, type Point } from "../../upgrades/record.ts";
+import { passed, ReleasedMigration } from "../../upgrades/releasedMigration.ts";
 
 export function upgrade(commit: string, point: Point, until: Stage): void {
   const migration = new ReleasedMigration();

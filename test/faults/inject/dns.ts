@@ -1,6 +1,6 @@
 import type { V1Deployment } from "@kubernetes/client-node";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
 
 const SYSTEM = "kube-system";
 const DEPLOYMENTS = `/apis/apps/v1/namespaces/${SYSTEM}/deployments`;

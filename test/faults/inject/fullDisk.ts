@@ -1,8 +1,8 @@
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../../rehearsal/cluster/run";
-import { FILLER } from "../../../rehearsal/cluster/healMachine";
-import { fillFileSystem } from "./volumes";
+import { run } from "../../../rehearsal/cluster/run.ts";
+import { FILLER } from "../../../rehearsal/cluster/healMachine.ts";
+import { fillFileSystem } from "./volumes.ts";
 
 /** Runs a program. A test can replace it with one that mounts nothing. */
 type Runner = (argv: readonly string[]) => Promise<unknown>;

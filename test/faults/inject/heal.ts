@@ -1,11 +1,11 @@
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { startDeadPrograms } from "../../../rehearsal/cluster/cluster";
-import { uncordonFaultNodes, healMachine } from "../../../rehearsal/cluster/healMachine";
-import { startDns } from "./dns";
-import { removeInitJob } from "./initJob";
-import { startKeyServer } from "./keyServer";
-import { suspendAgain } from "./resumed";
-import { endRelays } from "./latency";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { startDeadPrograms } from "../../../rehearsal/cluster/cluster.ts";
+import { uncordonFaultNodes, healMachine } from "../../../rehearsal/cluster/healMachine.ts";
+import { startDns } from "./dns.ts";
+import { removeInitJob } from "./initJob.ts";
+import { startKeyServer } from "./keyServer.ts";
+import { suspendAgain } from "./resumed.ts";
+import { endRelays } from "./latency.ts";
 
 /**
  * Repairs everything that a fault can break. It needs no record, so it also works after a killed campaign.

@@ -1,10 +1,10 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { podsPath } from "../../../components/cluster/paths";
-import { CLIENT_LABEL } from "../../../rehearsal/objects/clientObjects";
-import { KEY_SECRET, openBaoImage } from "../../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
+import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import { CLIENT_LABEL } from "../../../rehearsal/objects/clientObjects.ts";
+import { KEY_SECRET, openBaoImage } from "../../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
 
 /**
  * A Job like that of devantler-tech/platform#1982: it initialises an empty server, and overwrites the stored

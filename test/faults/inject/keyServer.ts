@@ -1,10 +1,10 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { podsPath } from "../../../components/cluster/paths";
-import { KEY_SERVER } from "../../../rehearsal/objects/names";
-import { isReady, type Pod } from "../../../rehearsal/source/sourceServer";
-import { scale } from "../../../components/server/podControl";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import { KEY_SERVER } from "../../../rehearsal/objects/names.ts";
+import { isReady, type Pod } from "../../../rehearsal/source/sourceServer.ts";
+import { scale } from "../../../components/server/podControl.ts";
 
 const { namespace, release } = KEY_SERVER;
 const POD = `${release}-0`;

@@ -1,8 +1,8 @@
 import { readFileSync, readlinkSync, statSync } from "node:fs";
-import { clusterPids } from "../../../rehearsal/cluster/cgroups";
-import type { NodeLayout } from "../../../rehearsal/cluster/layout";
-import { processStartTime } from "../../../rehearsal/cluster/processes";
-import { waitFor } from "../../../rehearsal/cluster/waitFor";
+import { clusterPids } from "../../../rehearsal/cluster/cgroups.ts";
+import type { NodeLayout } from "../../../rehearsal/cluster/layout.ts";
+import { processStartTime } from "../../../rehearsal/cluster/processes.ts";
+import { waitFor } from "../../../rehearsal/cluster/waitFor.ts";
 
 const SECONDS = 20;
 

@@ -1,10 +1,10 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import type { NodeLayout } from "../../../rehearsal/cluster/layout";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { nftInNode } from "../../../rehearsal/cluster/healMachine";
-import { replacedTable } from "../../../rehearsal/cluster/packetFilter";
+import type { NodeLayout } from "../../../rehearsal/cluster/layout.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { nftInNode } from "../../../rehearsal/cluster/healMachine.ts";
+import { replacedTable } from "../../../rehearsal/cluster/packetFilter.ts";
 
 /** Delay in each direction, so that an answer takes 200 ms more. */
 const DELAY_MS = 100;
@@ -40,5 +40,5 @@ export function endRelays(): void {
 }
 
 export function relayArgs(conntrack: string, own = RELAY_PORT, meant = RAFT_PORT): string[] {
-  return [join(__dirname, "slowRelay.mjs"), ...[own, meant, DELAY_MS].map(String), conntrack];
+  return [join(import.meta.dirname, "slowRelay.mjs"), ...[own, meant, DELAY_MS].map(String), conntrack];
 }

@@ -1,7 +1,7 @@
-import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
-import { PAUSED_ANNOTATION } from "../../../components/release/release";
-import { HELM_RELEASE } from "../../../rehearsal/source/sourceServer";
-import type { HelmRelease } from "../../../components/release/flux/helmRelease";
+import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { PAUSED_ANNOTATION } from "../../../components/release/release.ts";
+import { HELM_RELEASE } from "../../../rehearsal/source/sourceServer.ts";
+import type { HelmRelease } from "../../../components/release/flux/helmRelease.ts";
 
 /**
  * Resumes the HelmRelease, as a colleague who knows of no migration might. Flux then applies the old values

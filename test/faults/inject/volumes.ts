@@ -1,6 +1,6 @@
 import { closeSync, existsSync, mkdirSync, openSync, renameSync, statfsSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { AUDIT_LOG, KEPT_LOG, KEEP, FILLER } from "../../../rehearsal/cluster/healMachine";
+import { AUDIT_LOG, KEPT_LOG, KEEP, FILLER } from "../../../rehearsal/cluster/healMachine.ts";
 
 const TMPFS = 0x01021994;
 const MIB = 1024 * 1024;

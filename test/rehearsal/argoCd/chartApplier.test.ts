@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { chartApplier } from "../../../rehearsal/argoCd/chartApplier";
-import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
-import { FakeKube } from "../../support/fakes/fakeKube";
+import { chartApplier } from "../../../rehearsal/argoCd/chartApplier.ts";
+import { APPLICATIONS } from "../../../rehearsal/objects/gitOps.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
 
 describe("a rehearsal with the cluster's own Argo CD", () => {
   it("refuses to take over an existing Application of the same name that no rehearsal created", async () => {

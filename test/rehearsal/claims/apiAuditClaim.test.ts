@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import type { OpenBaoReply } from "../../../components/openbao/openBaoClient";
-import { apiAuditClaim, type AuditedLeader } from "../../../rehearsal/claims/apiAuditClaim";
-import { tempFolder } from "../../support/tempFolder";
+import type { OpenBaoReply } from "../../../components/openbao/openBaoClient.ts";
+import { apiAuditClaim, type AuditedLeader } from "../../../rehearsal/claims/apiAuditClaim.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 /** Returns a leader that answers every request, and logs it only while `isLogging` returns true. */
 function leaderThat(isLogging: () => boolean): AuditedLeader {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { SYNC_POLICY } from "../../../rehearsal/argoCd/applications";
-import { publishForArgoCd } from "../../../rehearsal/argoCd/gitRepository";
-import { ArgoCdReview } from "../../../rehearsal/claims/argoCdReview";
-import { LANDED_BRANCH } from "../../../rehearsal/claims/landedClaims";
-import { APPLICATIONS, REFRESH } from "../../../rehearsal/objects/gitOps";
-import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { tempFolder } from "../../support/tempFolder";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { SYNC_POLICY } from "../../../rehearsal/argoCd/applications.ts";
+import { publishForArgoCd } from "../../../rehearsal/argoCd/gitRepository.ts";
+import { ArgoCdReview } from "../../../rehearsal/claims/argoCdReview.ts";
+import { LANDED_BRANCH } from "../../../rehearsal/claims/landedClaims.ts";
+import { APPLICATIONS, REFRESH } from "../../../rehearsal/objects/gitOps.ts";
+import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout.ts";
+import { chartFor } from "../../../rehearsal/source/sourceChart.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const git = gitAs("Migration");
 const APPLICATION = `${APPLICATIONS}/openbao`;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { OpenBao } from "../../../components/openbao/openBaoClient";
-import { ciphertextClaim, type CiphertextScope } from "../../../rehearsal/claims/ciphertextClaim";
-import type { Claim } from "../../../rehearsal/claims/claim";
-import { Encrypter } from "../../../rehearsal/load/client/encryption";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
-import { baoSession } from "../../../rehearsal/source/baoSession";
+import type { OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { ciphertextClaim, type CiphertextScope } from "../../../rehearsal/claims/ciphertextClaim.ts";
+import type { Claim } from "../../../rehearsal/claims/claim.ts";
+import { Encrypter } from "../../../rehearsal/load/client/encryption.ts";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { baoSession } from "../../../rehearsal/source/baoSession.ts";
 
 type Fields = Readonly<Record<string, string>>;
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { judgeCleanup } from "../../../rehearsal/claims/cleanupClaims";
-import { runStages } from "../../../rehearsal/pulumi/runStages";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import { namesOf } from "../../../rehearsal/objects/names";
-import { evidence } from "../../support/fixtures/evidenceBuilder";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { judgeCleanup } from "../../../rehearsal/claims/cleanupClaims.ts";
+import { runStages } from "../../../rehearsal/pulumi/runStages.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { namesOf } from "../../../rehearsal/objects/names.ts";
+import { evidence } from "../../support/fixtures/evidenceBuilder.ts";
 
 const GOOD: PulumiRun = { code: 0, seconds: 1, output: "    + 1 created\n" };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { driftClaims, readDrift, type DriftView } from "../../../rehearsal/claims/driftClaims";
-import { CANARY, LandedFixture } from "../../support/fixtures/landedFixture";
-import { RELEASE } from "../../support/fixtures/stepContext";
+import { driftClaims, readDrift, type DriftView } from "../../../rehearsal/claims/driftClaims.ts";
+import { CANARY, LandedFixture } from "../../support/fixtures/landedFixture.ts";
+import { RELEASE } from "../../support/fixtures/stepContext.ts";
 
 const HELD = [true, true, true, true, true];
 const JOURNAL = "/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal";

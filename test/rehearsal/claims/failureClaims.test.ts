@@ -4,11 +4,11 @@ import {
   keptWritesClaim,
   requestsClaim,
   routingClaim,
-} from "../../../rehearsal/claims/failureClaims";
-import { resultOf } from "../../../rehearsal/claims/claim";
-import { FAILURE_KINDS } from "../../../rehearsal/failures/failures";
-import type { ObservedFailure } from "../../../rehearsal/failures/observeFailure";
-import type { Attempt } from "../../../rehearsal/load/loadLog";
+} from "../../../rehearsal/claims/failureClaims.ts";
+import { resultOf } from "../../../rehearsal/claims/claim.ts";
+import { FAILURE_KINDS } from "../../../rehearsal/failures/failures.ts";
+import type { ObservedFailure } from "../../../rehearsal/failures/observeFailure.ts";
+import type { Attempt } from "../../../rehearsal/load/loadLog.ts";
 
 const { "sealed-follower": SEALED, "killed-leader": KILLED, "frozen-leader": FROZEN } = FAILURE_KINDS;
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { namesExceptFence } from "../../../rehearsal/claims/cleanupClaims";
-import { fenceClaim, unmodifiedClaim, sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { namesExceptFence } from "../../../rehearsal/claims/cleanupClaims.ts";
+import { fenceClaim, unmodifiedClaim, sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux").describe("the old file storage at the end of a rehearsal", () => {
   let folder: string;

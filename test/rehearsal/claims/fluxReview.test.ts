@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { ranSincePause } from "../../../rehearsal/claims/fluxReview";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { ranSincePause } from "../../../rehearsal/claims/fluxReview.ts";
 
 describe("the rehearsal's claim that Flux's parent Kustomization reconciled while its child was paused", () => {
   const entry = (step: string, kind: JournalEntry["beat"], time: string): JournalEntry =>

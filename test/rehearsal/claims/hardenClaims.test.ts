@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { hardenRollbackClaims, type HardenRollbackView } from "../../../rehearsal/claims/hardenClaims";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { ONE_KEY } from "../../../rehearsal/options/seal";
+import { hardenRollbackClaims, type HardenRollbackView } from "../../../rehearsal/claims/hardenClaims.ts";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { ONE_KEY } from "../../../rehearsal/options/seal.ts";
 
 /**
  * Returns a log with two writes that are a second apart, a third write after `gap` ms, and a read that fails

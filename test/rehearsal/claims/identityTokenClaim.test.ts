@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { EntryKind, JournalEntry } from "../../../components/cluster/journal";
-import { identityTokenClaim } from "../../../rehearsal/claims/identityTokenClaim";
-import type { Answer } from "../../../rehearsal/load/client/caller";
-import { IdentityTokenHolder } from "../../../rehearsal/load/client/identityToken";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
-import { ROOT_ISSUER } from "../../../rehearsal/source/identityTokens";
+import type { EntryKind, JournalEntry } from "../../../components/cluster/journal.ts";
+import { identityTokenClaim } from "../../../rehearsal/claims/identityTokenClaim.ts";
+import type { Answer } from "../../../rehearsal/load/client/caller.ts";
+import { IdentityTokenHolder } from "../../../rehearsal/load/client/identityToken.ts";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { ROOT_ISSUER } from "../../../rehearsal/source/identityTokens.ts";
 
 const CONFIGURED = `${ROOT_ISSUER}/v1/identity/oidc`;
 const POD_ADDRESS = "http://10.0.0.7:8200/v1/identity/oidc";

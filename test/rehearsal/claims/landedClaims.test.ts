@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { replicaFloorEdit } from "../../../components/checkout/replicaFloorEdit";
-import { networkPolicyObject } from "../../../components/cluster/raftPolicyObjects";
+import { replicaFloorEdit } from "../../../components/checkout/replicaFloorEdit.ts";
+import { networkPolicyObject } from "../../../components/cluster/raftPolicyObjects.ts";
 import {
   judgeLandedPolicies,
   LANDED_BRANCH,
   otherClusterClaim,
-} from "../../../rehearsal/claims/landedClaims";
-import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
+} from "../../../rehearsal/claims/landedClaims.ts";
+import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout.ts";
 import {
   HELM_RELEASE_FILE,
   OVERLAY_FILES,
   PLATFORM_TREE,
   REPLICA_FLOOR_FILE,
-} from "../../../rehearsal/source/platformFiles";
-import { tempFolder } from "../../support/tempFolder";
+} from "../../../rehearsal/source/platformFiles.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const place = { namespace: "openbao", release: "openbao" };
 const live = networkPolicyObject(place, ["Ingress", "Egress"]);

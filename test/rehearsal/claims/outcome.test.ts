@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { outcomeClaims, type Outcome } from "../../../rehearsal/claims/outcome";
-import type { Attempt, LoadLog } from "../../../rehearsal/load/loadLog";
-import { unheldWords } from "../../faults/oracles";
-import { summaryOf } from "../../faults/summary";
-import { evidence } from "../../support/fixtures/evidenceBuilder";
+import { outcomeClaims, type Outcome } from "../../../rehearsal/claims/outcome.ts";
+import type { Attempt, LoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { unheldWords } from "../../faults/oracles.ts";
+import { summaryOf } from "../../faults/summary.ts";
+import { evidence } from "../../support/fixtures/evidenceBuilder.ts";
 
 const AT = "2026-11-24T08:30:00.000Z";
 const LATER = Date.parse(AT) + 1;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { resultOf } from "../../../rehearsal/claims/claim";
-import { readsClaim, type ReadsScope } from "../../../rehearsal/claims/readsClaim";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { resultOf } from "../../../rehearsal/claims/claim.ts";
+import { readsClaim, type ReadsScope } from "../../../rehearsal/claims/readsClaim.ts";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog.ts";
 
 /** Write N is acknowledged at second N. */
 const WRITES = [1, 15, 25].map((n) => ({ o: "W", n, t: 1, s: n * 1000, e: n * 1000, ok: true, c: 200 }));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { roundsClaim } from "../../../rehearsal/claims/roundsClaim";
+import { roundsClaim } from "../../../rehearsal/claims/roundsClaim.ts";
 
 const numbered = (count: number, total = count): string[] =>
   Array.from({ length: count }, (_, at) => `round ${at + 1} of ${total}`);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { longestOutage, parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog";
-import { servedClaim } from "../../../rehearsal/claims/servedClaim";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { longestOutage, parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { servedClaim } from "../../../rehearsal/claims/servedClaim.ts";
 
 type Span = readonly [fromSeconds: number, toSeconds: number];
 

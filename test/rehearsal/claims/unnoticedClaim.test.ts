@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { expectsNoFailedRequests, unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
+import { expectsNoFailedRequests, unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim.ts";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
 
 const STAGES = (["backup", "cutover", "replicas"] as const).map((name, at) => ({
   name,

@@ -10,18 +10,18 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Claim } from "../../../rehearsal/claims/claim";
-import { userFilesClaim } from "../../../rehearsal/claims/userFilesClaim";
-import { UBI_PROGRAMS } from "../../../rehearsal/cluster/ubiPrograms";
+import type { Claim } from "../../../rehearsal/claims/claim.ts";
+import { userFilesClaim } from "../../../rehearsal/claims/userFilesClaim.ts";
+import { UBI_PROGRAMS } from "../../../rehearsal/cluster/ubiPrograms.ts";
 import {
   type DataVolume,
   readUserFiles,
   type UserFiles,
   writeUserFiles,
-} from "../../../rehearsal/source/userFiles";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { needs } from "../../support/needs";
-import { tempFolder } from "../../support/tempFolder";
+} from "../../../rehearsal/source/userFiles.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
+import { needs } from "../../support/needs.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 needs("Linux").describe("the claim that the user's files on the data volume are unchanged", () => {
   let volume: DataVolume;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ENTRYPOINT } from "../../../rehearsal/cluster/imageSpecs";
-import { tempFolder } from "../../support/tempFolder";
+import { ENTRYPOINT } from "../../../rehearsal/cluster/imageSpecs.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the entry point of the rehearsal's OpenBao image", () => {
   let folder: string;

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildImage, imageKey } from "../../../rehearsal/cluster/images";
-import type { ImageSpec } from "../../../rehearsal/cluster/imageSpecs";
-import { tarHeader, writeTar, type TarEntry } from "../../../rehearsal/cluster/tar";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { buildImage, imageKey } from "../../../rehearsal/cluster/images.ts";
+import type { ImageSpec } from "../../../rehearsal/cluster/imageSpecs.ts";
+import { tarHeader, writeTar, type TarEntry } from "../../../rehearsal/cluster/tar.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux", "tar").describe("the container images that the rehearsal builds", () => {
   let folder: string;

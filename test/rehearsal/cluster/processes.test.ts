@@ -4,8 +4,8 @@ import {
   isAlive,
   parseStartTime,
   processStartTime,
-} from "../../../rehearsal/cluster/processes";
-import { needs } from "../../support/needs";
+} from "../../../rehearsal/cluster/processes.ts";
+import { needs } from "../../support/needs.ts";
 
 const stat = (name: string, status: string) =>
   `42 (${name}) ${status} ${Array.from({ length: 18 }, (_, i) => i + 4).join(" ")} 12345 0 0`;

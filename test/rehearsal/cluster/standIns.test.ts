@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
-import { sourceFiles } from "../../../rehearsal/cluster/standIns";
+import { sourceFiles } from "../../../rehearsal/cluster/standIns.ts";
 
-const STAND_INS = join(__dirname, "../../../rehearsal/standins");
+const STAND_INS = join(import.meta.dirname, "../../../rehearsal/standins");
 
 describe("the list of a stand-in's source files, which `up` uses to restart an edited stand-in", () => {
   const of = (name: string) =>

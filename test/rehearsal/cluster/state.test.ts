@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { emptyState, nodesOf, readState, writeState } from "../../../rehearsal/cluster/state";
-import { tempFolder } from "../../support/tempFolder";
+import { emptyState, nodesOf, readState, writeState } from "../../../rehearsal/cluster/state.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the state file of the throw-away cluster", () => {
   let folder: string;

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mountsBelow } from "../../../rehearsal/cluster/teardown";
+import { mountsBelow } from "../../../rehearsal/cluster/teardown.ts";
 
 const line = (point: string) => `41 26 0:20 / ${point} rw,relatime - tmpfs tmpfs rw`;
 

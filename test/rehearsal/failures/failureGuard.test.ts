@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { FailureGuard } from "../../../rehearsal/failures/failureGuard";
+import { FailureGuard } from "../../../rehearsal/failures/failureGuard.ts";
 
 describe("a server failure that the rehearsal injects", () => {
   let done: string[];

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { V1PodSpec, V1Probe } from "@kubernetes/client-node";
-import { whyNoLimit, whyNotCaused } from "../../../rehearsal/failures/scope";
-import { FAILURES } from "../../../rehearsal/options/failures";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
+import { whyNoLimit, whyNotCaused } from "../../../rehearsal/failures/scope.ts";
+import { FAILURES } from "../../../rehearsal/options/failures.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
 
 function podWith(readinessProbe?: V1Probe): V1PodSpec {
   return { containers: [{ name: "openbao", ...(readinessProbe && { readinessProbe }) }] };

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startAllOrNone, crdFolder, realControllers } from "../../../rehearsal/flux/controllers";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { startAllOrNone, crdFolder, realControllers } from "../../../rehearsal/flux/controllers.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the rehearsal's Flux controllers", () => {
   keepEnvironment("PATH");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { waitForKustomization } from "../../../rehearsal/flux/fluxInstall";
-import { KUSTOMIZATIONS, SOURCE } from "../../../rehearsal/objects/gitOps";
-import { OWNER } from "../../../rehearsal/flux/objects";
-import { FakeKube } from "../../support/fakes/fakeKube";
+import { waitForKustomization } from "../../../rehearsal/flux/fluxInstall.ts";
+import { KUSTOMIZATIONS, SOURCE } from "../../../rehearsal/objects/gitOps.ts";
+import { OWNER } from "../../../rehearsal/flux/objects.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
 
 const REPOSITORIES = "/apis/source.toolkit.fluxcd.io/v1/namespaces/openbao/helmrepositories";
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { fluxObjects, OWNER } from "../../../rehearsal/flux/objects";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { PLATFORM_TREE } from "../../../rehearsal/source/platformFiles";
+import { fluxObjects, OWNER } from "../../../rehearsal/flux/objects.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { PLATFORM_TREE } from "../../../rehearsal/source/platformFiles.ts";
 
 interface Kustomization {
   readonly metadata: { name: string };

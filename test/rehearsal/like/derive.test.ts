@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { textAt } from "../../../components/cluster/fields";
-import { configMap } from "../../../components/openbao/config/mergedConfig";
-import { auditDevices, listenerTls } from "../../../components/openbao/config/serverConfig";
-import { derive } from "../../../rehearsal/like/derive";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { valuesOf } from "../../../rehearsal/source/sourceServer";
-import { PLAIN_CONFIG, productionOf, type Parts } from "./productionOf";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { configMap } from "../../../components/openbao/config/mergedConfig.ts";
+import { auditDevices, listenerTls } from "../../../components/openbao/config/serverConfig.ts";
+import { derive } from "../../../rehearsal/like/derive.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { valuesOf } from "../../../rehearsal/source/sourceServer.ts";
+import { PLAIN_CONFIG, productionOf, type Parts } from "./productionOf.ts";
 
 const CLAIMS = ["data", "audit"].map((name) => ({ metadata: { name } }));
 const TLS = PLAIN_CONFIG.replace("tls_disable = 1", 'tls_cert_file = "/a" tls_key_file = "/b"');

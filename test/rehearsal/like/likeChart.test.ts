@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { chartDigest, readChartFolder, likeChart } from "../../../rehearsal/like/likeChart";
-import { STAND_IN_CHARTS } from "../../../rehearsal/source/sourceChart";
-import { tempFolder } from "../../support/tempFolder";
+import { chartDigest, readChartFolder, likeChart } from "../../../rehearsal/like/likeChart.ts";
+import { STAND_IN_CHARTS } from "../../../rehearsal/source/sourceChart.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const RELEASED = {
   templates: [{ name: "templates/a.yaml", data: btoa("kind: A") }],

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { DELIVERIES } from "../../../components/config/deliveryConfig";
-import { planSteps, stepsForConfig } from "../../../components/run/plan";
-import { derive } from "../../../rehearsal/like/derive";
-import { unrehearsedSteps } from "../../../rehearsal/like/likeSteps";
-import type { Production } from "../../../rehearsal/like/production";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
-import { configOf } from "../../support/fixtures/gateFixture";
-import { productionOf } from "./productionOf";
+import { DELIVERIES } from "../../../components/config/deliveryConfig.ts";
+import { planSteps, stepsForConfig } from "../../../components/run/plan.ts";
+import { derive } from "../../../rehearsal/like/derive.ts";
+import { unrehearsedSteps } from "../../../rehearsal/like/likeSteps.ts";
+import type { Production } from "../../../rehearsal/like/production.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { stackConfig } from "../../../rehearsal/scenarios/stackConfig.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
+import { productionOf } from "./productionOf.ts";
 
 const [file, snapshotFile] = ["/backups/real.tar.gz", "/backups/real.snap"];
 

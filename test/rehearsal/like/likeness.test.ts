@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readEvidenceFile } from "../../../components/run/evidence/evidenceFile";
-import { Likeness, readLikeness, SAME_CLUSTER } from "../../../rehearsal/like/likeness";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { evidence } from "../../support/fixtures/evidenceBuilder";
-import { tempFolder } from "../../support/tempFolder";
-import { productionOf, type Parts } from "./productionOf";
+import { readEvidenceFile } from "../../../components/run/evidence/evidenceFile.ts";
+import { Likeness, readLikeness, SAME_CLUSTER } from "../../../rehearsal/like/likeness.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { evidence } from "../../support/fixtures/evidenceBuilder.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { productionOf, type Parts } from "./productionOf.ts";
 
 describe("rehearse --like", () => {
   let folder: string;
@@ -20,7 +20,7 @@ describe("rehearse --like", () => {
 
   it("reads nothing if the option is absent, and refuses a wrong stack name or conflicting options before it reads a cluster", async () => {
     const ask = (...words: string[]) => readLikeness(words, log, folder);
-    writeFileSync(join(folder, "Pulumi.dev.yaml"), readFileSync(join(__dirname, "../../../Pulumi.dev.yaml")));
+    writeFileSync(join(folder, "Pulumi.dev.yaml"), readFileSync(join(import.meta.dirname, "../../../Pulumi.dev.yaml")));
     assert.equal(await ask("--keys", "20"), undefined);
     await assert.rejects(ask("--like"), /The name of the stack is missing/);
     await assert.rejects(ask("--like", "../prod"), /is not a valid stack name/);

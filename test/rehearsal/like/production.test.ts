@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { readProduction } from "../../../rehearsal/like/production";
-import { base64, configOf, helmFixture, NS, STATEFUL_SET } from "../../support/fixtures/gateFixture";
-import { PLAIN_CONFIG } from "./productionOf";
+import { readProduction } from "../../../rehearsal/like/production.ts";
+import { base64, configOf, helmFixture, NS, STATEFUL_SET } from "../../support/fixtures/gateFixture.ts";
+import { PLAIN_CONFIG } from "./productionOf.ts";
 
 describe("reading the production set-up for rehearse --like", () => {
   const config = configOf({ delivery: "helm" });

@@ -1,6 +1,6 @@
-import type { SealStatus } from "../../../components/openbao/openBaoStatus";
-import type { Production } from "../../../rehearsal/like/production";
-import { configOf } from "../../support/fixtures/gateFixture";
+import type { SealStatus } from "../../../components/openbao/openBaoStatus.ts";
+import type { Production } from "../../../rehearsal/like/production.ts";
+import { configOf } from "../../support/fixtures/gateFixture.ts";
 
 export const PLAIN_CONFIG = 'listener "tcp" { tls_disable = 1 }\nstorage "file" { path = "/openbao/data" }\n';
 

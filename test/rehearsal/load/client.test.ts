@@ -8,13 +8,13 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { createSecureContext } from "node:tls";
-import { scriptText } from "../../../rehearsal/tools/ownPrograms";
-import { Caller } from "../../../rehearsal/load/client/caller";
-import { withRetries } from "../../../rehearsal/load/client/retries";
-import { acknowledgedSequences, parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog";
-import { CANARY } from "../../../rehearsal/source/content";
-import { newCertificate } from "../../../rehearsal/source/sourceTls";
-import { tempFolder } from "../../support/tempFolder";
+import { scriptText } from "../../../rehearsal/tools/ownPrograms.ts";
+import { Caller } from "../../../rehearsal/load/client/caller.ts";
+import { withRetries } from "../../../rehearsal/load/client/retries.ts";
+import { acknowledgedSequences, parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { CANARY } from "../../../rehearsal/source/content.ts";
+import { newCertificate } from "../../../rehearsal/source/sourceTls.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 async function withServer<T>(listener: RequestListener, work: (address: string) => Promise<T>): Promise<T> {
   const server = createServer(listener).listen(0, "127.0.0.1");

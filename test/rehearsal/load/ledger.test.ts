@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import type { OpenBao } from "../../../components/openbao/openBaoClient";
-import { ledgerClaims } from "../../../rehearsal/claims/ledgerClaims";
+import type { OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { ledgerClaims } from "../../../rehearsal/claims/ledgerClaims.ts";
 import {
   ITEM_KINDS,
   plannedChanges,
   requestOf,
   type ChangeAttempt,
-} from "../../../rehearsal/load/client/changes";
-import { checkLedger } from "../../../rehearsal/load/ledger";
-import { parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog";
-import type { Window } from "../../../rehearsal/load/lostByRollback";
-import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession";
+} from "../../../rehearsal/load/client/changes.ts";
+import { checkLedger } from "../../../rehearsal/load/ledger.ts";
+import { parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog.ts";
+import type { Window } from "../../../rehearsal/load/lostByRollback.ts";
+import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession.ts";
 
 /** Returns a session with a server that has made these changes, in this order. */
 function serverAfter(changes: readonly ChangeAttempt[]): BaoSession {

@@ -6,7 +6,7 @@ import {
   outages,
   parseLoadLog,
   summarise,
-} from "../../../rehearsal/load/loadLog";
+} from "../../../rehearsal/load/loadLog.ts";
 
 type Extra = { t?: number; o?: "W" | "R"; c?: number; why?: string; took?: number };
 

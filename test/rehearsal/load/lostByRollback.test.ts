@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../components/cluster/journal";
-import { onRaftBetween, sinceSnapshot, splitLost } from "../../../rehearsal/load/lostByRollback";
-import type { LoadLog } from "../../../rehearsal/load/loadLog";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { onRaftBetween, sinceSnapshot, splitLost } from "../../../rehearsal/load/lostByRollback.ts";
+import type { LoadLog } from "../../../rehearsal/load/loadLog.ts";
 
 const entry = (second: number, step: string, kind: JournalEntry["beat"]): JournalEntry => ({
   time: new Date(second * 1000).toISOString(),

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
-import { backendEnv, backendProblem, stackNames } from "../../../rehearsal/options/backend";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun.ts";
+import { backendEnv, backendProblem, stackNames } from "../../../rehearsal/options/backend.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("rehearse --backend", () => {
   it("accepts a file URL with an absolute path, and the URL of a bucket", () => {

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { stageOrder } from "../../../rehearsal/pulumi/runStages";
-import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
-import { HELP_HINT } from "../../../rehearsal/options/usage";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { stageOrder } from "../../../rehearsal/pulumi/runStages.ts";
+import { stackConfig } from "../../../rehearsal/scenarios/stackConfig.ts";
+import { HELP_HINT } from "../../../rehearsal/options/usage.ts";
 import {
   HELM_RELEASE_FILE,
   helmValuesText,
   PLATFORM_TREE,
   releaseText,
-} from "../../../rehearsal/source/platformFiles";
+} from "../../../rehearsal/source/platformFiles.ts";
 
 describe("the rehearsal's options", () => {
   it("default to 1,000 keys, method migrate and delivery flux, without a kill or a rollback", () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { parseConfig } from "../../../components/config/readConfig";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { helmValuesText, type SourceVariant } from "../../../rehearsal/source/platformFiles";
-import { parseSeal, sealText, shareKeys } from "../../../rehearsal/options/seal";
-import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { parseConfig } from "../../../components/config/readConfig.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { helmValuesText, type SourceVariant } from "../../../rehearsal/source/platformFiles.ts";
+import { parseSeal, sealText, shareKeys } from "../../../rehearsal/options/seal.ts";
+import { stackConfig } from "../../../rehearsal/scenarios/stackConfig.ts";
 
 interface Server {
   readonly postStart?: readonly string[];

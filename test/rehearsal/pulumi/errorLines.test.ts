@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { errorLines } from "../../../rehearsal/pulumi/errorLines";
-import { errorsClaim } from "../../../rehearsal/claims/runClaims";
+import { errorLines } from "../../../rehearsal/pulumi/errorLines.ts";
+import { errorsClaim } from "../../../rehearsal/claims/runClaims.ts";
 
 describe("the search for errors in the output of a Pulumi run that passed", () => {
   for (const line of [

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { reportLine } from "../../../components/text/text";
-import { own } from "../../../components/config/commands";
-import { findingLines } from "../../../components/gate/findingLines";
-import { failureCauses } from "../../../rehearsal/pulumi/failureCause";
+import { reportLine } from "../../../components/text/text.ts";
+import { own } from "../../../components/config/commands.ts";
+import { findingLines } from "../../../components/gate/findingLines.ts";
+import { failureCauses } from "../../../rehearsal/pulumi/failureCause.ts";
 
 const ADVICE = "\n\nNext:\n  npm run stage -- dev replicas\n  npm run rollback -- dev\n";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repairCheckpoint, killWhen } from "../../../rehearsal/pulumi/pulumiStack";
+import { repairCheckpoint, killWhen } from "../../../rehearsal/pulumi/pulumiStack.ts";
 import { spawn } from "node:child_process";
-import { tempFolder } from "../../support/tempFolder";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the repair of Pulumi's state file after a full disk (F65)", () => {
   const stateAfter = (checkpoint: string) => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
-import { runStages, runStageWithRetries } from "../../../rehearsal/pulumi/runStages";
-import type { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import { evidence } from "../../support/fixtures/evidenceBuilder";
-import { StepFixture } from "../../support/fixtures/stepContext";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun.ts";
+import { runStages, runStageWithRetries } from "../../../rehearsal/pulumi/runStages.ts";
+import type { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { evidence } from "../../support/fixtures/evidenceBuilder.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
 
 describe("a rehearsal that kills a Pulumi run in each stage and includes a Git review", () => {
   it("has its branch reviewed before the run of stage land is killed, so that step resume has begun by then", async () => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { availabilityChart } from "../../../rehearsal/report/availabilityChart";
-import { escapeHtml } from "../../../components/cli/report/document";
-import { bucketLength, niceTop, timeTicks } from "../../../rehearsal/report/chartParts";
-import { htmlReport } from "../../../rehearsal/report/htmlReport";
-import { markdownReport } from "../../../rehearsal/report/reportTables";
-import type { RunReport } from "../../../rehearsal/report/runReport";
+import { availabilityChart } from "../../../rehearsal/report/availabilityChart.ts";
+import { escapeHtml } from "../../../components/cli/report/document.ts";
+import { bucketLength, niceTop, timeTicks } from "../../../rehearsal/report/chartParts.ts";
+import { htmlReport } from "../../../rehearsal/report/htmlReport.ts";
+import { markdownReport } from "../../../rehearsal/report/reportTables.ts";
+import type { RunReport } from "../../../rehearsal/report/runReport.ts";
 
 const START = Date.parse("2026-01-01T00:00:00.000Z");
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { saveClusterLogs } from "../../../rehearsal/report/clusterLogs";
-import { SOURCE_NAMESPACES } from "../../../rehearsal/source/install";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { tempFolder } from "../../support/tempFolder";
+import { saveClusterLogs } from "../../../rehearsal/report/clusterLogs.ts";
+import { SOURCE_NAMESPACES } from "../../../rehearsal/source/install.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const NAMESPACE = "/api/v1/namespaces/openbao";
 

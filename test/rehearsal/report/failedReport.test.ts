@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { STAGES, type Stage } from "../../../components/config/configSchema";
-import { reseedReport } from "../../../rehearsal/scenarios/reseed";
-import { runStages, StageFailed } from "../../../rehearsal/pulumi/runStages";
-import type { RehearsalOptions } from "../../../rehearsal/options/options";
-import type { Claim } from "../../../rehearsal/claims/claim";
-import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import { failedReport } from "../../../rehearsal/report/failedReport";
-import { stagesClaim } from "../../../rehearsal/claims/runClaims";
-import { finishRun, writeReport } from "../../../rehearsal/report/finishRun";
-import { verdict } from "../../../rehearsal/report/runReport";
-import { evidence, PLAN } from "../../support/fixtures/evidenceBuilder";
-import { StepFixture } from "../../support/fixtures/stepContext";
-import { tempFolder } from "../../support/tempFolder";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { STAGES, type Stage } from "../../../components/config/configSchema.ts";
+import { reseedReport } from "../../../rehearsal/scenarios/reseed.ts";
+import { runStages, StageFailed } from "../../../rehearsal/pulumi/runStages.ts";
+import type { RehearsalOptions } from "../../../rehearsal/options/options.ts";
+import type { Claim } from "../../../rehearsal/claims/claim.ts";
+import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { failedReport } from "../../../rehearsal/report/failedReport.ts";
+import { stagesClaim } from "../../../rehearsal/claims/runClaims.ts";
+import { finishRun, writeReport } from "../../../rehearsal/report/finishRun.ts";
+import { verdict } from "../../../rehearsal/report/runReport.ts";
+import { evidence, PLAN } from "../../support/fixtures/evidenceBuilder.ts";
+import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const GOOD: PulumiRun = { code: 0, seconds: 1, output: "    + 3 created\n" };
 const BAD: PulumiRun = {

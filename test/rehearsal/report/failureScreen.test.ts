@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { causesOf, failureScreen } from "../../../rehearsal/report/failureScreen";
-import { tempFolder } from "../../support/tempFolder";
+import { causesOf, failureScreen } from "../../../rehearsal/report/failureScreen.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the last screen of a failed rehearsal", () => {
   it("shows the cause and the notes, says that production is unchanged, and names only files that exist", () => {

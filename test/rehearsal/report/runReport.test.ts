@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { bars } from "../../../rehearsal/report/availabilityChart";
-import { htmlReport } from "../../../rehearsal/report/htmlReport";
-import { markdownReport } from "../../../rehearsal/report/reportTables";
-import { verdict, type RunReport } from "../../../rehearsal/report/runReport";
-import { lookSeconds } from "../../../rehearsal/pulumi/runStages";
-import { measuresOf } from "../../../rehearsal/report/measures";
-import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
-import { finishRun } from "../../../rehearsal/report/finishRun";
-import { tempFolder } from "../../support/tempFolder";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { omittedClaims } from "../../../rehearsal/report/omittedClaims";
+import { bars } from "../../../rehearsal/report/availabilityChart.ts";
+import { htmlReport } from "../../../rehearsal/report/htmlReport.ts";
+import { markdownReport } from "../../../rehearsal/report/reportTables.ts";
+import { verdict, type RunReport } from "../../../rehearsal/report/runReport.ts";
+import { lookSeconds } from "../../../rehearsal/pulumi/runStages.ts";
+import { measuresOf } from "../../../rehearsal/report/measures.ts";
+import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim.ts";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog.ts";
+import { finishRun } from "../../../rehearsal/report/finishRun.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { omittedClaims } from "../../../rehearsal/report/omittedClaims.ts";
 
 const REPORT: RunReport = {
   title: "Rehearsal <b>",

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { standInsOf } from "../../../rehearsal/report/standIns";
+import { standInsOf } from "../../../rehearsal/report/standIns.ts";
 
 describe("the list of stand-ins in the rehearsal's report", () => {
   const used = (options: object, helmController = true, ownChart = true, openbao = "2.4.0") =>

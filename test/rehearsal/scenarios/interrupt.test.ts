@@ -3,13 +3,12 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { INTERRUPTED } from "../../../components/cli/terminal";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { whatIsLeft } from "../../../rehearsal/scenarios/interrupt";
-import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
-import { bundledScript } from "../../support/program/bundledScript";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { INTERRUPTED } from "../../../components/cli/terminal.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { whatIsLeft } from "../../../rehearsal/scenarios/interrupt.ts";
+import { holderOf, isAlive } from "../../../rehearsal/tools/lock.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 const DYING_MS = 5000;
 
@@ -31,7 +30,7 @@ describe("a rehearsal that is interrupted in a stage", () => {
     const pulumi = `#!/bin/sh\nif [ "$1" = version ]; then echo v3.259.0; exit 0; fi\ncd ${dir}\nmkfifo pipe\n${pulumiScript}\n`;
     writeFileSync(join(dir, "pulumi"), pulumi, { mode: 0o755 });
     writeFileSync(join(dir, "pulumi-language-nodejs"), "#!/bin/sh\n", { mode: 0o755 });
-    const script = bundledScript(join(__dirname, "interruptedRun.ts"), "rehearsal/pulumi");
+    const script = join(import.meta.dirname, "interruptedRun.ts");
     const run = spawn(process.execPath, [script, dir, String(graceMs)], {
       env: { ...process.env, PATH: `${dir}:/usr/bin:/bin`, XDG_CACHE_HOME: join(dir, "cache") },
     });

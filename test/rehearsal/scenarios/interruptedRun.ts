@@ -2,8 +2,8 @@
 // on PATH.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { endOnSignal, whatIsLeft } from "../../../rehearsal/scenarios/interrupt";
-import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
+import { endOnSignal, whatIsLeft } from "../../../rehearsal/scenarios/interrupt.ts";
+import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack.ts";
 
 const [runDir = "", graceMs = ""] = process.argv.slice(2);
 const note = (name: string): void => writeFileSync(join(runDir, name), "");

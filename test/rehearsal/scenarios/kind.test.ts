@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KindCluster, kindLacks } from "../../../rehearsal/scenarios/kind";
-import { tempFolder } from "../../support/tempFolder";
-import { waitFor } from "../../../rehearsal/cluster/waitFor";
+import { KindCluster, kindLacks } from "../../../rehearsal/scenarios/kind.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { waitFor } from "../../../rehearsal/cluster/waitFor.ts";
 
 describe("the rehearsal's kind cluster, with fake kind and Docker commands,", () => {
   const before = { ...process.env };
@@ -55,7 +55,7 @@ describe("the rehearsal's kind cluster, with fake kind and Docker commands,", ()
   });
 
   // The files in kindOutput are the output of kind 0.33.0 with Docker 20.10. Only host names and addresses are replaced.
-  const recorded = (name: string) => join(__dirname, "kindOutput", `${name}.txt`);
+  const recorded = (name: string) => join(import.meta.dirname, "kindOutput", `${name}.txt`);
 
   async function interrupt(create: string, seen: RegExp) {
     const lines: string[] = [];

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { dockerLack, kindFailure } from "../../../rehearsal/scenarios/kindErrors";
+import { dockerLack, kindFailure } from "../../../rehearsal/scenarios/kindErrors.ts";
 
 describe("the advice after a failed `docker info`", () => {
   const SOCKET = "unix:///var/run/docker.sock";

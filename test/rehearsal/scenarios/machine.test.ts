@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { binariesFor, usesKind } from "../../../rehearsal/scenarios/machine";
-import { clientBinaries } from "../../../rehearsal/tools/tools";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { binariesFor, usesKind } from "../../../rehearsal/scenarios/machine.ts";
+import { clientBinaries } from "../../../rehearsal/tools/tools.ts";
 
 const optionsOf = (words: string) => parseOptions(words.split(" ").filter(Boolean));
 

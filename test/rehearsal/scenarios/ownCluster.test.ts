@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds";
-import { writeOneContext } from "../../../rehearsal/scenarios/ownCluster";
-import { OWN_LABELS } from "../../../rehearsal/objects/namespaces";
-import { FakeKube } from "../../support/fakes/fakeKube";
-import { tempFolder } from "../../support/tempFolder";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { writeOneContext } from "../../../rehearsal/scenarios/ownCluster.ts";
+import { OWN_LABELS } from "../../../rehearsal/objects/namespaces.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("a rehearsal on the user's own cluster (hazard I3: the wrong cluster)", () => {
   let dir: string;

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { dirname, join } from "node:path";
-import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
-import { Likeness } from "../../../rehearsal/like/likeness";
-import { KIND_CONTEXT, KindCluster } from "../../../rehearsal/scenarios/kind";
-import { refuseProductionCluster } from "../../../rehearsal/scenarios/productionGuard";
-import { listen } from "../../support/cleanUp";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
-import { productionOf } from "../like/productionOf";
+import { kubeconfigPath } from "../../../rehearsal/cluster/layout.ts";
+import { Likeness } from "../../../rehearsal/like/likeness.ts";
+import { KIND_CONTEXT, KindCluster } from "../../../rehearsal/scenarios/kind.ts";
+import { refuseProductionCluster } from "../../../rehearsal/scenarios/productionGuard.ts";
+import { listen } from "../../support/cleanUp.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { productionOf } from "../like/productionOf.ts";
 
 const REFUSED = /the rehearsal would run on the cluster of stack prod/;
 

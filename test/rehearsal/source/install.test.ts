@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { at } from "../../../components/cluster/fields";
-import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
-import { OWN_LABELS } from "../../../rehearsal/objects/namespaces";
-import { installSource, removeSource, SOURCE_NAMESPACES } from "../../../rehearsal/source/install";
-import { FakeKube } from "../../support/fakes/fakeKube";
+import { at } from "../../../components/cluster/fields.ts";
+import { APPLICATIONS } from "../../../rehearsal/objects/gitOps.ts";
+import { OWN_LABELS } from "../../../rehearsal/objects/namespaces.ts";
+import { installSource, removeSource, SOURCE_NAMESPACES } from "../../../rehearsal/source/install.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
 
 const USERS_LABEL = { "openbao-raft-migration/rehearsal": "true" };
 const NAMESPACE = "/api/v1/namespaces/openbao";

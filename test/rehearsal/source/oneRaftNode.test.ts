@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { at } from "../../../components/cluster/fields";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { helmValuesText } from "../../../rehearsal/source/platformFiles";
+import { at } from "../../../components/cluster/fields.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import { helmValuesText } from "../../../rehearsal/source/platformFiles.ts";
 
 describe("the Helm values of a rehearsal's source that is one Raft node", () => {
   function valuesWith(words: string): string {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { KUSTOMIZATIONS, SOURCE } from "../../../rehearsal/objects/gitOps";
-import { removeFlux } from "../../../rehearsal/source/removeFlux";
-import { OWN_LABELS } from "../../../rehearsal/objects/namespaces";
-import { FakeKube } from "../../support/fakes/fakeKube";
+import { KUSTOMIZATIONS, SOURCE } from "../../../rehearsal/objects/gitOps.ts";
+import { removeFlux } from "../../../rehearsal/source/removeFlux.ts";
+import { OWN_LABELS } from "../../../rehearsal/objects/namespaces.ts";
+import { FakeKube } from "../../support/fakes/fakeKube.ts";
 
 const NAMESPACE = "/api/v1/namespaces/flux-system";
 

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sourceParts } from "../../../rehearsal/source/sourceParts";
-import { clusterBinaries } from "../../../rehearsal/cluster/cluster";
-import { findOpenBao } from "../../../rehearsal/cluster/openBaoBuild";
-import { helmValuesText, PLATFORM_TREE, platformObjects } from "../../../rehearsal/source/platformFiles";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
-import { writeStaticProgram } from "./staticProgram";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { sourceParts } from "../../../rehearsal/source/sourceParts.ts";
+import { clusterBinaries } from "../../../rehearsal/cluster/cluster.ts";
+import { findOpenBao } from "../../../rehearsal/cluster/openBaoBuild.ts";
+import { helmValuesText, PLATFORM_TREE, platformObjects } from "../../../rehearsal/source/platformFiles.ts";
+import { chartFor } from "../../../rehearsal/source/sourceChart.ts";
+import { writeStaticProgram } from "./staticProgram.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 describe("the selection of a rehearsal's OpenBao and chart", () => {
   keepEnvironment("PATH");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { BuildClock } from "../../../rehearsal/tools/buildClock";
-import type { ToolPart } from "../../../rehearsal/tools/toolList";
+import { BuildClock } from "../../../rehearsal/tools/buildClock.ts";
+import type { ToolPart } from "../../../rehearsal/tools/toolList.ts";
 
 describe("the estimate of the remaining build time of the rehearsal's tools", () => {
   const part = (name: string, buildSeconds: number) => ({ name, buildSeconds }) as unknown as ToolPart;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { installStandIn, isStandInInstalled } from "../../../rehearsal/tools/commandStandIn";
-import { tempFolder } from "../../support/tempFolder";
+import { installStandIn, isStandInInstalled } from "../../../rehearsal/tools/commandStandIn.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("installing the stand-in for Pulumi's command plugin", () => {
   let folder: string;

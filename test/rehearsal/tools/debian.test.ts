@@ -3,10 +3,9 @@ import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { installPackages } from "../../../rehearsal/tools/debian";
-import { ensureTools } from "../../../rehearsal/tools/tools";
-import { bundledScript } from "../../support/program/bundledScript";
-import { tempFolder } from "../../support/tempFolder";
+import { installPackages } from "../../../rehearsal/tools/debian.ts";
+import { ensureTools } from "../../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 // A fake apt-get. It records whether daemons were forbidden, and hangs in "install" while the file "hold"
 // exists. If the file "dpkg" exists, it acts as apt does in the middle of a package, and finishes that
@@ -58,7 +57,7 @@ describe("the policy-rc.d file that keeps Debian packages from starting daemons"
   /** Starts an installation, and returns while it is still running. */
   async function installing(...args: string[]) {
     writeFileSync(join(bin, "hold"), "");
-    const script = bundledScript(join(__dirname, "installFake.ts"), "rehearsal/tools");
+    const script = join(import.meta.dirname, "installFake.ts");
     const run = spawn(process.execPath, [script, ...args], { stdio: ["ignore", "ignore", "pipe"] });
     let said = "";
     run.stderr.on("data", (chunk: Buffer) => (said += chunk.toString("utf8")));

@@ -7,9 +7,9 @@ import {
   kubernetesPlugin,
   lackingTools,
   toolPath,
-} from "../../../rehearsal/tools/tools";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+} from "../../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 const MICROMAMBA = `while [ "$1" != --prefix ]; do shift; done
 mkdir -p "$2/bin"; echo '#!/bin/sh' > "$2/bin/helm"; chmod +x "$2/bin/helm"`;

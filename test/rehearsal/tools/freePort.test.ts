@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { freePort } from "../../../rehearsal/tools/freePort";
+import { freePort } from "../../../rehearsal/tools/freePort.ts";
 
 const LOWEST_EPHEMERAL_PORT = 32_768;
 

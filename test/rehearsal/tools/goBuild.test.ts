@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { goProblem } from "../../../rehearsal/tools/goBuild";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { goProblem } from "../../../rehearsal/tools/goBuild.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the Go toolchain that builds the rehearsal's tools", () => {
   keepEnvironment("PATH");

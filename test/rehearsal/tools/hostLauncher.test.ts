@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
 import {
   installHostLauncher,
   isHostLauncherCurrent,
   languageHost,
-} from "../../../rehearsal/tools/hostLauncher";
-import { partDir } from "../../../rehearsal/tools/locate";
-import { partOf } from "../../../rehearsal/tools/toolList";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+} from "../../../rehearsal/tools/hostLauncher.ts";
+import { partDir } from "../../../rehearsal/tools/locate.ts";
+import { partOf } from "../../../rehearsal/tools/toolList.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the launcher of the self-built Pulumi language host", () => {
   keepEnvironment("XDG_CACHE_HOME", "PATH");

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { land } from "../../../components/checkout/landing";
-import { networkPolicyObject } from "../../../components/cluster/raftPolicyObjects";
-import { RAFT_POLICY_FILE } from "../../../rehearsal/source/platformFiles";
-import { withIsolatedGit } from "../../../rehearsal/tools/isolatedGit";
-import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout";
-import { tempFolder } from "../../support/tempFolder";
+import { land } from "../../../components/checkout/landing.ts";
+import { networkPolicyObject } from "../../../components/cluster/raftPolicyObjects.ts";
+import { RAFT_POLICY_FILE } from "../../../rehearsal/source/platformFiles.ts";
+import { withIsolatedGit } from "../../../rehearsal/tools/isolatedGit.ts";
+import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 const SIGNING = "[commit]\ngpgsign = true\n[gpg]\nprogram = false\n";
 

@@ -3,10 +3,10 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { endLeftBuild, noteBuild } from "../../../rehearsal/tools/leftBuild";
-import { holderOf } from "../../../rehearsal/tools/lock";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { endLeftBuild, noteBuild } from "../../../rehearsal/tools/leftBuild.ts";
+import { holderOf } from "../../../rehearsal/tools/lock.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 needs("Linux").describe("a tool's build process that a killed run left behind", () => {
   let dir: string;

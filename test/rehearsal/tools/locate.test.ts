@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { executablesOnPath, locate, partDir, pulumiHome, toolPath } from "../../../rehearsal/tools/locate";
-import { pulumiEnv } from "../../../rehearsal/tools/pluginHome";
-import { formatRows, toolRows } from "../../../rehearsal/tools/table";
-import { partOf, type ToolPart } from "../../../rehearsal/tools/toolList";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { executablesOnPath, locate, partDir, pulumiHome, toolPath } from "../../../rehearsal/tools/locate.ts";
+import { pulumiEnv } from "../../../rehearsal/tools/pluginHome.ts";
+import { formatRows, toolRows } from "../../../rehearsal/tools/table.ts";
+import { partOf, type ToolPart } from "../../../rehearsal/tools/toolList.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the search for the rehearsal's tools", () => {
   keepEnvironment("PATH", "XDG_CACHE_HOME", "HOME", "PULUMI_HOME");

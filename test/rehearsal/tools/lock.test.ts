@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Writable } from "node:stream";
-import { takeLock, thisProcess } from "../../../rehearsal/tools/lock";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { takeLock, thisProcess } from "../../../rehearsal/tools/lock.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 describe("the lock on the build of the rehearsal's tools", () => {
   let dir: string;

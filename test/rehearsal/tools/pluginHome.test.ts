@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { commandPlugin } from "../../../rehearsal/tools/pluginHome";
-import { keepEnvironment } from "../../support/keptEnvironment";
-import { tempFolder } from "../../support/tempFolder";
+import { commandPlugin } from "../../../rehearsal/tools/pluginHome.ts";
+import { keepEnvironment } from "../../support/keptEnvironment.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
 
 describe("the command plugin in the project's Pulumi home", () => {
   keepEnvironment("XDG_CACHE_HOME");

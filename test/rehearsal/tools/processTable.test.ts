@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { commandOf, descendants } from "../../../rehearsal/tools/processTable";
-import { needs } from "../../support/needs";
+import { commandOf, descendants } from "../../../rehearsal/tools/processTable.ts";
+import { needs } from "../../support/needs.ts";
 
 for (const [how, proc] of [
   ["/proc", "/proc"],

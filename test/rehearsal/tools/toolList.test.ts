@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { dependencies } from "../../../package.json";
-import { unobtainableTools, missingToolsMessage } from "../../../rehearsal/tools/tools";
-import { clientBinaries, partOf, toolList } from "../../../rehearsal/tools/toolList";
+import manifest from "../../../package.json" with { type: "json" };
+import { unobtainableTools, missingToolsMessage } from "../../../rehearsal/tools/tools.ts";
+import { clientBinaries, partOf, toolList } from "../../../rehearsal/tools/toolList.ts";
 
 describe("the list of tools that cannot be built or installed on a machine", () => {
   it("names every such tool with its reason, and suggests --context with the user's own cluster", () => {
@@ -46,7 +46,7 @@ describe("the Pulumi plugins of a rehearsal", () => {
     const plugins = toolList.flatMap(({ plugin }) =>
       plugin ? [[`@pulumi/${plugin.name}`, plugin.version]] : [],
     );
-    const { "@pulumi/pulumi": _sdk, ...providers } = dependencies;
+    const { "@pulumi/pulumi": _sdk, ...providers } = manifest.dependencies;
     assert.deepEqual(Object.fromEntries(plugins), providers);
   });
 });

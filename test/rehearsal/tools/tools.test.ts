@@ -3,11 +3,10 @@ import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
-import { ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { bundledScript } from "../../support/program/bundledScript";
-import { tempFolder } from "../../support/tempFolder";
-import { needs } from "../../support/needs";
+import { holderOf, isAlive } from "../../../rehearsal/tools/lock.ts";
+import { ensureTools, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { tempFolder } from "../../support/tempFolder.ts";
+import { needs } from "../../support/needs.ts";
 
 // A fake go. It records its calls, and finishes a build only when the file "hold" does not exist.
 const FAKE_GO = `#!/bin/sh
@@ -93,7 +92,7 @@ needs("Linux").describe("building a missing tool of the rehearsal", () => {
       writeFileSync(join(bin, "hold"), "");
       const run = spawn(
         process.execPath,
-        [bundledScript(join(__dirname, "makeCoredns.ts"), "rehearsal/tools")],
+        [join(import.meta.dirname, "makeCoredns.ts")],
         {
           stdio: "ignore",
         },

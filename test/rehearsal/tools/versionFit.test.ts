@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { anyVersion, between, exactly, sameMinor, versionIn } from "../../../rehearsal/tools/versionFit";
+import { anyVersion, between, exactly, sameMinor, versionIn } from "../../../rehearsal/tools/versionFit.ts";
 
 describe("the check of a tool's version", () => {
   const answers: readonly [answer: string, version: string][] = [

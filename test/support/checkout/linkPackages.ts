@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
 
 /**
  * Links this checkout's packages into a copy of the project, but not its cache. With a shared cache, each

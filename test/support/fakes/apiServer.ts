@@ -1,7 +1,7 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { listen } from "../cleanUp";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { listen } from "../cleanUp.ts";
 
 /** A server that sends `pieces` one by one, each in a chunk of its own. */
 export async function serverOf(pieces: readonly Buffer[]): Promise<Server> {

@@ -1,11 +1,11 @@
-import type { OpenBao } from "../../../components/openbao/openBaoClient";
-import { takeInventory } from "../../../components/openbao/inventory/inventory";
-import { inventoryKey, saveInventory } from "../../../components/openbao/inventory/inventoryStore";
-import type { AnyContext } from "../../../components/run/step";
-import { ModelOpenBao, modelContent, type ModelContent } from "./modelOpenBao";
-import { StepFixture } from "../fixtures/stepContext";
-import { intercepted } from "./fakeOpenBao";
-import { storeOf } from "../fixtures/inventoryAccess";
+import type { OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { takeInventory } from "../../../components/openbao/inventory/inventory.ts";
+import { inventoryKey, saveInventory } from "../../../components/openbao/inventory/inventoryStore.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "./modelOpenBao.ts";
+import { StepFixture } from "../fixtures/stepContext.ts";
+import { intercepted } from "./fakeOpenBao.ts";
+import { storeOf } from "../fixtures/inventoryAccess.ts";
 
 /**
  * Returns the context for step compare-verify: a migrated store with a stored inventory. The servers answer

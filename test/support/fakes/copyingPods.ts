@@ -1,7 +1,7 @@
 // A StatefulSet controller and a kubelet for the cutover in which openbao-0 copies the data in an init container.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer";
-import { POD, SERVER_LABELS, STATEFUL_SET, type StepFixture } from "../fixtures/stepContext";
+import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer.ts";
+import { POD, SERVER_LABELS, STATEFUL_SET, type StepFixture } from "../fixtures/stepContext.ts";
 
 export const ended = (exitCode: number, facts?: object, restartCount = 0) => ({
   restartCount,

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { at, listAt, textAt } from "../../../components/cluster/fields";
-import { record } from "../../../components/openbao/openBaoStatus";
-import { merged } from "../../../components/release/values/mergeValues";
-import type { FakeKube } from "./fakeKube";
-import { putServerConfig } from "./serverConfigMap";
+import { at, listAt, textAt } from "../../../components/cluster/fields.ts";
+import { record } from "../../../components/openbao/openBaoStatus.ts";
+import { merged } from "../../../components/release/values/mergeValues.ts";
+import type { FakeKube } from "./fakeKube.ts";
+import { putServerConfig } from "./serverConfigMap.ts";
 
 export const APPLICATION = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/openbao";
 const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";

@@ -1,4 +1,4 @@
-import type { Dialogue } from "../../../components/cli/terminal";
+import type { Dialogue } from "../../../components/cli/terminal.ts";
 
 /**
  * A user who gives these answers in turn, and then closes the input. `screen` collects messages and

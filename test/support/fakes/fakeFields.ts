@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import type { ManagedFields } from "../../../components/cluster/fieldOwners";
-import type { Json } from "./fakeKubeRules";
+import type { ManagedFields } from "../../../components/cluster/fieldOwners.ts";
+import type { Json } from "./fakeKubeRules.ts";
 
 type Tree = Record<string, unknown>;
 type Path = readonly string[];

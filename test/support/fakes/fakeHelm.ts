@@ -1,6 +1,6 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { tempFolder } from "../tempFolder";
+import { tempFolder } from "../tempFolder.ts";
 
 export interface HelmCall {
   readonly args: readonly string[];

@@ -7,13 +7,13 @@ import {
   type WaitOptions,
   type ObjectSelector,
   describeLastState,
-} from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import type { Query } from "../../../components/cluster/kubeTransport";
-import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { JOURNAL_NAME } from "../../../components/cluster/journal";
-import { afterUpdate } from "./fakeFields";
-import { collectionsOf, copied, isCollection, mergePatch, selects, type Json } from "./fakeKubeRules";
+} from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import type { Query } from "../../../components/cluster/kubeTransport.ts";
+import { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { JOURNAL_NAME } from "../../../components/cluster/journal.ts";
+import { afterUpdate } from "./fakeFields.ts";
+import { collectionsOf, copied, isCollection, mergePatch, selects, type Json } from "./fakeKubeRules.ts";
 
 export interface RecordedWrite {
   readonly verb: "create" | "replace" | "mergePatch" | "remove";

@@ -1,4 +1,4 @@
-import type { KubeObject } from "../../../components/cluster/kubeObject";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
 
 export type Json = KubeObject & Record<string, unknown>;
 

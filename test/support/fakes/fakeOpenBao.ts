@@ -3,9 +3,9 @@ import {
   type OpenBao,
   type OpenBaoCall,
   type OpenBaoReply,
-} from "../../../components/openbao/openBaoClient";
-import { OPENBAO_2_7 } from "../fixtures/openBao27";
-import { reveal } from "../../../components/openbao/keys/concealed";
+} from "../../../components/openbao/openBaoClient.ts";
+import { OPENBAO_2_7 } from "../fixtures/openBao27.ts";
+import { reveal } from "../../../components/openbao/keys/concealed.ts";
 
 export interface FakePeer {
   readonly node_id: string;

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { isMap } from "../../../components/cluster/fields";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { merged } from "../../../components/release/values/mergeValues";
-import { managedBy } from "./fakeFields";
-import type { FakeKube } from "./fakeKube";
-import { exactPatch } from "../../../components/release/values/originalValues";
+import { isMap } from "../../../components/cluster/fields.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { merged } from "../../../components/release/values/mergeValues.ts";
+import { managedBy } from "./fakeFields.ts";
+import type { FakeKube } from "./fakeKube.ts";
+import { exactPatch } from "../../../components/release/values/originalValues.ts";
 
 export const RESOURCE_SET = "/apis/fluxcd.controlplane.io/v1/namespaces/flux-system/resourcesets/platform";
 export const SET_RECONCILE = "fluxcd.controlplane.io/reconcile";

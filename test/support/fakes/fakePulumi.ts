@@ -5,12 +5,12 @@ import {
   type Position,
   type StageIo,
   type UndoObstacle,
-} from "../../../components/cli/stage/stageRun";
-import { MIGRATION_STAGES, type Stage } from "../../../components/config/configSchema";
-import { BOUND_PLAN, type Screen } from "../../../components/gate/approval/boundPlan";
-import { VERBOSE } from "../../../components/gate/report";
-import { tempFolder } from "../tempFolder";
-import type { Decision } from "../../../components/gate/approval/decisions";
+} from "../../../components/cli/stage/stageRun.ts";
+import { MIGRATION_STAGES, type Stage } from "../../../components/config/configSchema.ts";
+import { BOUND_PLAN, type Screen } from "../../../components/gate/approval/boundPlan.ts";
+import { VERBOSE } from "../../../components/gate/report.ts";
+import { tempFolder } from "../tempFolder.ts";
+import type { Decision } from "../../../components/gate/approval/decisions.ts";
 
 /**
  * A fake of Pulumi for the command `stage`. Its preview writes both plan files, and its update checks for

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { tempFolder } from "../tempFolder";
+import { tempFolder } from "../tempFolder.ts";
 
 export const RECIPIENT = "age1qyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqs3290gq";
 
@@ -26,7 +26,7 @@ export class FakeSops {
   };
 
   constructor() {
-    const text = readFileSync(join(__dirname, "fakeSops.sh"), "utf8").replace("RECIPIENT", RECIPIENT);
+    const text = readFileSync(join(import.meta.dirname, "fakeSops.sh"), "utf8").replace("RECIPIENT", RECIPIENT);
     writeFileSync(join(this.folder, "sops"), text, { mode: 0o755 });
     writeFileSync(join(this.folder, "mark"), MARK);
     process.env["PATH"] = `${this.folder}${delimiter}${this.before.PATH ?? ""}`;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import type { FakeKube } from "./fakeKube";
-import { type StepFixture, JOBS } from "../fixtures/stepContext";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import type { FakeKube } from "./fakeKube.ts";
+import { type StepFixture, JOBS } from "../fixtures/stepContext.ts";
 
 /** Stores the pod of the named Job, with its controller's labels and this state of termination. */
 export function podOfJob(kube: FakeKube, name: string, terminated: object): void {

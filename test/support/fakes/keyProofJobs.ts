@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import type { V1Job } from "@kubernetes/client-node";
-import { fileOfJob, podOfJob } from "./jobsEnd";
-import type { SealedStore } from "../fixtures/sealedStore";
-import { type StepFixture, JOBS } from "../fixtures/stepContext";
+import { fileOfJob, podOfJob } from "./jobsEnd.ts";
+import type { SealedStore } from "../fixtures/sealedStore.ts";
+import { type StepFixture, JOBS } from "../fixtures/stepContext.ts";
 
 const JOB = `${JOBS}/openbao-raft-key-proof`;
 

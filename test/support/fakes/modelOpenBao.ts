@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import type { OpenBao, OpenBaoCall, OpenBaoReply } from "../../../components/openbao/openBaoClient";
+import type { OpenBao, OpenBaoCall, OpenBaoReply } from "../../../components/openbao/openBaoClient.ts";
 
 export interface ModelVersion {
   data?: unknown;

@@ -7,8 +7,8 @@ import {
   type OpenBaoReply,
   type OpenBaoStream,
   type StreamingOpenBao,
-} from "../../../components/openbao/openBaoClient";
-import { reveal } from "../../../components/openbao/keys/concealed";
+} from "../../../components/openbao/openBaoClient.ts";
+import { reveal } from "../../../components/openbao/keys/concealed.ts";
 
 /** A store's unseal key, root token and cluster id. */
 export interface ModelStore {

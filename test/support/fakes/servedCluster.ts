@@ -4,14 +4,14 @@ import { createServer } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import type { KubeError } from "../../../components/cluster/kubeClient";
-import { PortForward } from "../../../components/cluster/kubernetesLibrary";
-import type { OpenBao } from "../../../components/openbao/openBaoClient";
-import { listen } from "../cleanUp";
-import { keepEnvironment } from "../keptEnvironment";
-import { tempFolder } from "../tempFolder";
-import { configOf } from "./apiServer";
-import type { FakeKube } from "./fakeKube";
+import type { KubeError } from "../../../components/cluster/kubeClient.ts";
+import { PortForward } from "../../../components/cluster/kubernetesLibrary.ts";
+import type { OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { listen } from "../cleanUp.ts";
+import { keepEnvironment } from "../keptEnvironment.ts";
+import { tempFolder } from "../tempFolder.ts";
+import { configOf } from "./apiServer.ts";
+import type { FakeKube } from "./fakeKube.ts";
 
 /** Call this in the suite that uses `serveCluster`. */
 export function restoreConnections(): void {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { CONFIG_KEY } from "../../../components/chart/objects";
-import { at } from "../../../components/cluster/fields";
-import type { FakeKube } from "./fakeKube";
+import { CONFIG_KEY } from "../../../components/chart/objects.ts";
+import { at } from "../../../components/cluster/fields.ts";
+import type { FakeKube } from "./fakeKube.ts";
 
 const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";
 

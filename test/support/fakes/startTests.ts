@@ -1,5 +1,5 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import type { FakeKube, RecordedWrite } from "./fakeKube";
+import type { FakeKube, RecordedWrite } from "./fakeKube.ts";
 
 /** The status that containerd reports for containers whose command does not exist. */
 export function created({ spec }: V1Pod): object {

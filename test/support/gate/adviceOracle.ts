@@ -1,8 +1,8 @@
 // The rules that every piece of advice must satisfy. They use the facts of the generated cluster, and none of
 // the gate's code.
-import { commandLine, type Command } from "../../../components/config/commands";
-import type { RemedyPart } from "../../../components/config/remedy";
-import type { World } from "../fixtures/generatedWorld";
+import { commandLine, type Command } from "../../../components/config/commands.ts";
+import type { RemedyPart } from "../../../components/config/remedy.ts";
+import type { World } from "../fixtures/generatedWorld.ts";
 
 const PLACE = { stack: "prod", namespace: "openbao", installed: false };
 

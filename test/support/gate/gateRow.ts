@@ -1,6 +1,6 @@
-import { findingLines } from "../../../components/gate/findingLines";
-import { blocks } from "../../../components/gate/report";
-import { configOf, type GateFixture } from "../fixtures/gateFixture";
+import { findingLines } from "../../../components/gate/findingLines.ts";
+import { blocks } from "../../../components/gate/report.ts";
+import { configOf, type GateFixture } from "../fixtures/gateFixture.ts";
 
 /** Runs all checks, and returns the result of one. @param values config values that replace the defaults */
 export async function gateRow(fixture: GateFixture, id: string, values: Record<string, unknown> = {}) {

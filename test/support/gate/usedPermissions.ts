@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../../components/cluster/kubeClient";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
 
 /** A permission in the form of `permissionName`, such as "patch statefulsets/scale.apps". */
 export type UsedPermission = string;

@@ -3,9 +3,9 @@
 import { createHash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { failureTexts } from "../../../components/steps/cutover/runMigrateJob";
-import { JobScript, toolsOf, type ScriptRun, type Tools } from "./jobScript";
-import { filesOf } from "./killedJob";
+import { failureTexts } from "../../../components/steps/cutover/runMigrateJob.ts";
+import { JobScript, toolsOf, type ScriptRun, type Tools } from "./jobScript.ts";
+import { filesOf } from "./killedJob.ts";
 
 export const KEEP = ".openbao-raft-migration";
 export const ASIDE = `${KEEP}/rolled-back/t1`;

@@ -13,12 +13,12 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import assert from "node:assert/strict";
-import { migrateConfigs } from "../../../components/jobs/migrateConfigs";
-import { carryJob } from "../../../components/jobs/stepJobs";
-import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize";
-import { tempFolder } from "../tempFolder";
+import { migrateConfigs } from "../../../components/jobs/migrateConfigs.ts";
+import { carryJob } from "../../../components/jobs/stepJobs.ts";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize.ts";
+import { tempFolder } from "../tempFolder.ts";
 
-const JOBS = resolve(__dirname, "../../../components/jobs");
+const JOBS = resolve(import.meta.dirname, "../../../components/jobs");
 const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
 /** OpenBao's image has busybox's shell and tools. If this machine lacks busybox, its own shell is used. */
 export const SHELL = spawnSync("busybox", ["sh", "-c", ":"]).status === 0 ? ["busybox", "sh"] : ["sh"];

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { JobScript, ScriptRun } from "./jobScript";
+import type { JobScript, ScriptRun } from "./jobScript.ts";
 
 /** The tools with which a Job's script changes a volume. */
 const CHANGING = ["cp", "ln", "mkdir", "mv", "rm", "rmdir"];

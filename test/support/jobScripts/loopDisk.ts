@@ -3,8 +3,8 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterTests } from "../cleanUp";
-import { tempFolder } from "../tempFolder";
+import { afterTests } from "../cleanUp.ts";
+import { tempFolder } from "../tempFolder.ts";
 
 /** Without noauto_da_alloc, ext4 writes a file that replaces another early. XFS and others do not, so neither may the tests. */
 const OPTIONS = "loop,noauto_da_alloc";

@@ -4,13 +4,13 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
-import { readJobScripts } from "../../../components/jobs/jobFiles";
-import { migrateConfigs } from "../../../components/jobs/migrateConfigs";
-import { blankConfig, trialConfig } from "../../../components/openbao/config/loopbackConfig";
-import { openBaoAt, type OpenBao } from "../../../components/openbao/openBaoClient";
-import { health, sealStatusIfUp, unseal } from "../../../components/openbao/openBaoStatus";
-import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize";
-import type { RunningTestServer } from "../../../components/server/testServer";
+import { readJobScripts } from "../../../components/jobs/jobFiles.ts";
+import { migrateConfigs } from "../../../components/jobs/migrateConfigs.ts";
+import { blankConfig, trialConfig } from "../../../components/openbao/config/loopbackConfig.ts";
+import { openBaoAt, type OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { health, sealStatusIfUp, unseal } from "../../../components/openbao/openBaoStatus.ts";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize.ts";
+import type { RunningTestServer } from "../../../components/server/testServer.ts";
 
 const SOURCE =
   'listener "tcp" {\n  address = "[::]:8200"\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n';

@@ -5,14 +5,14 @@ import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:f
 import { createServer, type Server } from "node:http";
 import { dirname, join } from "node:path";
 import { deflateSync, gzipSync } from "node:zlib";
-import { auditLogPath } from "../../../rehearsal/cluster/layout";
-import { pkiFile } from "../../../rehearsal/cluster/pki";
-import { pulumiHome } from "../../../rehearsal/tools/tools";
-import { loudEnv, watchLeaks } from "./leakWatch";
-import { FakeKube } from "../fakes/fakeKube";
-import { tempFolder } from "../tempFolder";
-import { listen } from "../cleanUp";
-import { needs } from "../needs";
+import { auditLogPath } from "../../../rehearsal/cluster/layout.ts";
+import { pkiFile } from "../../../rehearsal/cluster/pki.ts";
+import { pulumiHome } from "../../../rehearsal/tools/tools.ts";
+import { loudEnv, watchLeaks } from "./leakWatch.ts";
+import { FakeKube } from "../fakes/fakeKube.ts";
+import { tempFolder } from "../tempFolder.ts";
+import { listen } from "../cleanUp.ts";
+import { needs } from "../needs.ts";
 
 const KEYS = {
   unseal: "unseal-key-4d1f",

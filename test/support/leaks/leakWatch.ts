@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { CGROUP } from "../../../rehearsal/cluster/layout";
-import { followJobLogs } from "../onCluster/jobLogs";
-import { watchProcesses } from "./processWatch";
-import { type ProcessText, leakedPlaces } from "../../../rehearsal/claims/leaks/leakedPlaces";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { readStoredKeys } from "../../../rehearsal/claims/leaks/knownKeys";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { CGROUP } from "../../../rehearsal/cluster/layout.ts";
+import { followJobLogs } from "../onCluster/jobLogs.ts";
+import { watchProcesses } from "./processWatch.ts";
+import { type ProcessText, leakedPlaces } from "../../../rehearsal/claims/leaks/leakedPlaces.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { readStoredKeys } from "../../../rehearsal/claims/leaks/knownKeys.ts";
 
 /** Every run has these processes. If the watch did not see one of them, it cannot have seen a leak there. */
 const ALWAYS_SEEN = ["pulumi up", "launch.mjs", "bao server"];

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { watchProcesses, type ProcessWatch } from "./processWatch";
-import { encodingsOf, textsWith } from "../../../rehearsal/claims/leaks/leakScan";
-import { needs } from "../needs";
+import { watchProcesses, type ProcessWatch } from "./processWatch.ts";
+import { encodingsOf, textsWith } from "../../../rehearsal/claims/leaks/leakScan.ts";
+import { needs } from "../needs.ts";
 
 const SECRET = "canary-in-the-words-9f2c";
 /** A shell that starts a child shell with the same arguments. */

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readdirSync, readSync } from "node:fs";
 import { basename } from "node:path";
-import type { ProcessText } from "../../../rehearsal/claims/leaks/leakedPlaces";
+import type { ProcessText } from "../../../rehearsal/claims/leaks/leakedPlaces.ts";
 
 export interface ProcessWatch {
   /** Scans the processes now, in addition to the periodic scans. */

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { Terminal } from "@xterm/headless";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
+import xterm, { type Terminal } from "@xterm/headless";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
 
 const COMMAND_MS = 1_500_000;
 const [COLUMNS, ROWS] = [80, 50];
@@ -38,7 +38,7 @@ export async function atTerminal(command: string, session: Session): Promise<Ter
     gid,
     timeout: COMMAND_MS,
   });
-  const terminal = new Terminal({ cols: COLUMNS, rows: ROWS, scrollback: 10_000, allowProposedApi: true });
+  const terminal = new xterm.Terminal({ cols: COLUMNS, rows: ROWS, scrollback: 10_000, allowProposedApi: true });
   let answeredLine = -1;
   child.stdin.on("error", () => undefined);
   child.stdout.on("data", (chunk: Buffer) =>

@@ -1,15 +1,15 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { partOf, pluginFolder } from "../../../rehearsal/tools/toolList";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { Outside } from "../../contract/outside";
-import { newestTools } from "./newestTools";
-import { tempFolder } from "../tempFolder";
-import { installStandIn } from "../../../rehearsal/tools/commandStandIn";
+import type { KubeConfig } from "../../../components/cluster/kubernetesLibrary.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
+import { partOf, pluginFolder } from "../../../rehearsal/tools/toolList.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { Outside } from "../../contract/outside.ts";
+import { newestTools } from "./newestTools.ts";
+import { tempFolder } from "../tempFolder.ts";
+import { installStandIn } from "../../../rehearsal/tools/commandStandIn.ts";
 
 const NOBODY = 65534;
 

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { tempFolder } from "../tempFolder";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
+import { tempFolder } from "../tempFolder.ts";
 
 /**
  * Installs what a new user has today: Helm 4 and the newest Node, both from conda-forge.

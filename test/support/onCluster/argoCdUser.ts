@@ -6,36 +6,36 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun.ts";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
 import {
   refresh,
   SERVER_APPLICATION,
   SYNC_POLICY,
   waitForApplication,
-} from "../../../rehearsal/argoCd/applications";
-import { chartApplier, type ChartApplier } from "../../../rehearsal/argoCd/chartApplier";
-import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
-import { withServer } from "../../../rehearsal/cluster/servers";
-import { readLoadLog, startLoad, type RunningLoad } from "../../../rehearsal/load/clientLoad";
-import { verifyAcknowledged } from "../../../rehearsal/load/verifyAcknowledged";
-import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
-import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import type { PulumiRun } from "../../../rehearsal/pulumi/pulumiStack";
-import { installSource, removeSource } from "../../../rehearsal/source/install";
-import { checkoutIn, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
-import { sourceParts } from "../../../rehearsal/source/sourceParts";
-import { readSourceRootToken } from "../../../rehearsal/source/tokens";
-import type { Application } from "../../../rehearsal/standins/argoCd/argoCd";
-import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
-import { startHelmController } from "../../../rehearsal/standins/helmController/start";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { isolatedGitEnv } from "../../../rehearsal/tools/isolatedGit";
-import { pulumiEnv, toolPath } from "../../../rehearsal/tools/tools";
-import { downloadEnv } from "../../quickStart";
+} from "../../../rehearsal/argoCd/applications.ts";
+import { chartApplier, type ChartApplier } from "../../../rehearsal/argoCd/chartApplier.ts";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster.ts";
+import { withServer } from "../../../rehearsal/cluster/servers.ts";
+import { readLoadLog, startLoad, type RunningLoad } from "../../../rehearsal/load/clientLoad.ts";
+import { verifyAcknowledged } from "../../../rehearsal/load/verifyAcknowledged.ts";
+import { APPLICATIONS } from "../../../rehearsal/objects/gitOps.ts";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import type { PulumiRun } from "../../../rehearsal/pulumi/pulumiStack.ts";
+import { installSource, removeSource } from "../../../rehearsal/source/install.ts";
+import { checkoutIn, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout.ts";
+import { sourceParts } from "../../../rehearsal/source/sourceParts.ts";
+import { readSourceRootToken } from "../../../rehearsal/source/tokens.ts";
+import type { Application } from "../../../rehearsal/standins/argoCd/argoCd.ts";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { startHelmController } from "../../../rehearsal/standins/helmController/start.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { isolatedGitEnv } from "../../../rehearsal/tools/isolatedGit.ts";
+import { pulumiEnv, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { downloadEnv } from "../../quickStart.ts";
 
 const CHART = process.env["OPENBAO_CHART"];
 const OPTIONS = parseOptions(["--delivery", "argocd", ...(CHART === undefined ? [] : ["--chart", CHART])]);

@@ -3,8 +3,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { isAtLeast } from "../../../components/text/version";
-import { chartFor, STAND_IN_CHARTS, type SourceChart } from "../../../rehearsal/source/sourceChart";
+import { isAtLeast } from "../../../components/text/version.ts";
+import { chartFor, STAND_IN_CHARTS, type SourceChart } from "../../../rehearsal/source/sourceChart.ts";
 
 /** The last release of the chart whose default config has file storage. */
 const LAST_WITH_FILES = { version: "0.29.6", appVersion: "v2.6.3" };

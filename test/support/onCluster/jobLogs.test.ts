@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { kubeClient } from "../../../components/cluster/kubeClient";
-import { followJobLogs } from "./jobLogs";
-import { listen } from "../cleanUp";
-import { tempFolder } from "../tempFolder";
-import { configOf } from "../fakes/apiServer";
+import { kubeClient } from "../../../components/cluster/kubeClient.ts";
+import { followJobLogs } from "./jobLogs.ts";
+import { listen } from "../cleanUp.ts";
+import { tempFolder } from "../tempFolder.ts";
+import { configOf } from "../fakes/apiServer.ts";
 
 const PODS = "/api/v1/namespaces/openbao/pods";
 

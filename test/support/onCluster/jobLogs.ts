@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { followPodLog, type FollowedPodLog } from "../../../rehearsal/load/followedPodLog";
+import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { followPodLog, type FollowedPodLog } from "../../../rehearsal/load/followedPodLog.ts";
 
 const EVERY_MS = 250;
 const END_SECONDS = 5;

@@ -2,25 +2,25 @@
 import { createHash, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { at, textAt } from "../../../components/cluster/fields";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { podsPath } from "../../../components/cluster/paths";
-import { runHelm } from "../../../components/release/helm/runHelm";
-import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
-import { openBaoInPod } from "../../../rehearsal/cluster/servers";
+import { at, textAt } from "../../../components/cluster/fields.ts";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import { runHelm } from "../../../components/release/helm/runHelm.ts";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel.ts";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers.ts";
 import {
   firstPod,
   OPENBAO_VERSION,
   openBaoImage,
   PLATFORM_NAMES,
   podsOf,
-} from "../../../rehearsal/objects/names";
-import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession";
-import { runScript, type Shell } from "../../../rehearsal/source/podShell";
-import { isReady, type Pod } from "../../../rehearsal/source/sourceServer";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { BESIDE_THE_REHEARSAL, fillWithKeySecret, removeProduction } from "./productionServer";
+} from "../../../rehearsal/objects/names.ts";
+import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession.ts";
+import { runScript, type Shell } from "../../../rehearsal/source/podShell.ts";
+import { isReady, type Pod } from "../../../rehearsal/source/sourceServer.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { BESIDE_THE_REHEARSAL, fillWithKeySecret, removeProduction } from "./productionServer.ts";
 
 export const PLUGIN = "notes-plugin";
 export const MOUNT = "team-notes";

@@ -1,8 +1,8 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { podsPath } from "../../../components/cluster/paths";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
 
 /** The time in which a pod must start and be unsealed by its hook. */
 const READY_SECONDS = 120;

@@ -1,24 +1,24 @@
 // Servers that stand for production, each in a namespace of its own on the throw-away cluster, with planted credentials.
 import { randomBytes } from "node:crypto";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { podsPath } from "../../../components/cluster/paths";
-import { sealStatusIfUp } from "../../../components/openbao/openBaoStatus";
-import { until } from "../../../components/run/until";
-import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
-import { KEY_SECRET } from "../../../rehearsal/objects/names";
-import { collectionOf, setReclaimPolicy } from "../../../rehearsal/objects/namespaces";
-import { ignoreStatus } from "../../../rehearsal/objects/requests";
-import { ONE_KEY, type SourceSeal } from "../../../rehearsal/options/seal";
-import { baoSession } from "../../../rehearsal/source/baoSession";
-import { init, unsealAndWait } from "../../../rehearsal/source/initialise";
-import { PLATFORM_TREE, platformObjects } from "../../../rehearsal/source/platformFiles";
-import { secret } from "../../../rehearsal/source/sourceSecrets";
-import { isReady } from "../../../rehearsal/source/sourceServer";
-import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
-import { startHelmController } from "../../../rehearsal/standins/helmController/start";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { openBaoInPod } from "../../../rehearsal/cluster/servers";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import { sealStatusIfUp } from "../../../components/openbao/openBaoStatus.ts";
+import { until } from "../../../components/run/until.ts";
+import { kubeconfigPath } from "../../../rehearsal/cluster/layout.ts";
+import { KEY_SECRET } from "../../../rehearsal/objects/names.ts";
+import { collectionOf, setReclaimPolicy } from "../../../rehearsal/objects/namespaces.ts";
+import { ignoreStatus } from "../../../rehearsal/objects/requests.ts";
+import { ONE_KEY, type SourceSeal } from "../../../rehearsal/options/seal.ts";
+import { baoSession } from "../../../rehearsal/source/baoSession.ts";
+import { init, unsealAndWait } from "../../../rehearsal/source/initialise.ts";
+import { PLATFORM_TREE, platformObjects } from "../../../rehearsal/source/platformFiles.ts";
+import { secret } from "../../../rehearsal/source/sourceSecrets.ts";
+import { isReady } from "../../../rehearsal/source/sourceServer.ts";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
+import { startHelmController } from "../../../rehearsal/standins/helmController/start.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers.ts";
 
 export interface ProductionServer {
   /** The planted credential, the keys and the token. */

@@ -1,17 +1,16 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { tmpdir, userInfo } from "node:os";
+import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { cacheDir } from "../../../rehearsal/tools/cache";
-import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
-import { parseOptions } from "../../../rehearsal/options/parseOptions";
-import { type RehearsalOptions } from "../../../rehearsal/options/options";
-import { loudEnv, watchLeaks } from "../leaks/leakWatch";
-import type { RunReport } from "../../../rehearsal/report/runReport";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient.ts";
+import { cacheDir } from "../../../rehearsal/tools/cache.ts";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster.ts";
+import { parseOptions } from "../../../rehearsal/options/parseOptions.ts";
+import type { RehearsalOptions } from "../../../rehearsal/options/options.ts";
+import { loudEnv, watchLeaks } from "../leaks/leakWatch.ts";
+import type { RunReport } from "../../../rehearsal/report/runReport.ts";
 
-const CHECKOUT = resolve(__dirname, "../../..");
+const CHECKOUT = resolve(import.meta.dirname, "../../..");
 
 export interface RehearsedRun {
   readonly options: RehearsalOptions;
@@ -33,8 +32,7 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   const watched = cacheDir("runs", `e2e-${Date.now()}`);
   const watch = await watchLeaks(kubeClient(loadKubeConfig()), watched);
   const loud = loudEnv(watched);
-  shareCompiledSources(loud["TMPDIR"]!);
-  const child = spawn(process.execPath, ["--import", "tsx", "rehearsal/rehearse.ts", ...args], {
+  const child = spawn(process.execPath, ["rehearsal/rehearse.ts", ...args], {
     cwd: CHECKOUT,
     env: { ...process.env, ...loud },
     stdio: ["ignore", "pipe", "pipe"],
@@ -52,13 +50,6 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   const runDir = /run folder: (.*)/.exec(output)?.[1] ?? "";
   const why = output.match(/FAILS: .*/g)?.join("; ") ?? output.slice(-400);
   return { options, code, runDir, why, leaks: await watch.stop(runDir) };
-}
-
-/** tsx keeps its cache in the temporary folder. With a new such folder, it would compile all sources again. */
-function shareCompiledSources(newTemp: string): void {
-  const cache = `tsx-cache-${userInfo().uid}`;
-  mkdirSync(join(tmpdir(), cache), { recursive: true });
-  symlinkSync(join(tmpdir(), cache), join(newTemp, cache));
 }
 
 export function reportOf({ runDir }: RehearsedRun): RunReport {

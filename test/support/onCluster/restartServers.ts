@@ -1,13 +1,13 @@
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { podsPath } from "../../../components/cluster/paths";
-import type { SourceContent } from "../../../rehearsal/source/content";
-import { PODS } from "../../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
-import { readSourceRootToken } from "../../../rehearsal/source/tokens";
-import { verifySource } from "../../../rehearsal/source/verifySource";
-import { untilReady } from "./podReady";
-import { healthOfServers, wholeCluster, type LookAtHealth } from "../fixtures/wholeCluster";
-import { openBaoInPod } from "../../../rehearsal/cluster/servers";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { podsPath } from "../../../components/cluster/paths.ts";
+import type { SourceContent } from "../../../rehearsal/source/content.ts";
+import { PODS } from "../../../rehearsal/objects/names.ts";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
+import { readSourceRootToken } from "../../../rehearsal/source/tokens.ts";
+import { verifySource } from "../../../rehearsal/source/verifySource.ts";
+import { untilReady } from "./podReady.ts";
+import { healthOfServers, wholeCluster, type LookAtHealth } from "../fixtures/wholeCluster.ts";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers.ts";
 
 /** The operations on the servers. A test can replace them. */
 export interface RestartDeeds {

@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { planSteps } from "../../../components/run/plan";
-import type { StepRecord } from "../../../components/run/stepRecord";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot.ts";
+import { planSteps } from "../../../components/run/plan.ts";
+import type { StepRecord } from "../../../components/run/stepRecord.ts";
 
 export const PLAN_TEXT = join(PROJECT_ROOT, "test/components/run/plan/plan.txt");
 
@@ -44,4 +44,4 @@ function lineOf({ id, script, hazards, touchesKey, needs, rollbackModes }: StepR
   return parts.join("; ");
 }
 
-if (require.main === module) writeFileSync(PLAN_TEXT, planText());
+if (import.meta.main) writeFileSync(PLAN_TEXT, planText());

@@ -1,11 +1,9 @@
-import { createRequire } from "node:module";
 import { mock } from "node:test";
-import { parseConfig } from "../../../components/config/readConfig";
-import * as gate from "../../../components/gate/gate";
-import type { ClusterAccess } from "../../../components/gate/read/clusterState";
-import { recordResources, type Recorded } from "./recordResources";
-
-const load = createRequire(__filename);
+import { parseConfig } from "../../../components/config/readConfig.ts";
+import { passGate } from "../../../components/gate/gate.ts";
+import type { ClusterAccess } from "../../../components/gate/read/clusterState.ts";
+import { runProgram } from "../../../index.ts";
+import { recordResources, type Recorded } from "./recordResources.ts";
 
 /**
  * Runs the program of index.ts as a preview under Pulumi's mocks. Its gate gets this config and this cluster.
@@ -15,15 +13,7 @@ export async function previewProgram(
   config: Record<string, unknown>,
   access: ClusterAccess,
 ): Promise<{ resources: Recorded[]; errors: string[] }> {
-  const [program, gateModule] = [
-    load.resolve("../../../index"),
-    load.cache[load.resolve("../../../components/gate/gate")]!,
-  ];
-  const real: unknown = gateModule.exports;
-  gateModule.exports = { passGate: () => gate.passGate(parseConfig(config), access) };
-  delete load.cache[program];
-  const main = load(program) as () => Promise<unknown>;
-  gateModule.exports = real;
+  const main = () => runProgram(() => passGate(parseConfig(config), access));
   // Without an engine, Pulumi writes its log to the console.
   const [log, error] = [
     mock.method(console, "log", () => undefined),

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
 
 /** One resource as the program registered it, with what Pulumi's mocks hide (pulumi/pulumi#14421). */
 export interface Recorded {

@@ -1,12 +1,12 @@
 // The OpenBao that the contract tests run. The variable BAO selects another one, in the same way as `rehearse --openbao`.
 import { symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { isAtLeast } from "../../../components/text/version";
-import { findOpenBao, toolOf } from "../../../rehearsal/cluster/openBaoBuild";
-import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
-import { ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { needs } from "../needs";
-import { tempFolder } from "../tempFolder";
+import { isAtLeast } from "../../../components/text/version.ts";
+import { findOpenBao, toolOf } from "../../../rehearsal/cluster/openBaoBuild.ts";
+import { OPENBAO_VERSION } from "../../../rehearsal/objects/names.ts";
+import { ensureTools, toolPath } from "../../../rehearsal/tools/tools.ts";
+import { needs } from "../needs.ts";
+import { tempFolder } from "../tempFolder.ts";
 
 const build = findOpenBao("BAO", process.env["BAO"] ?? OPENBAO_VERSION, false);
 

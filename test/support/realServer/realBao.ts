@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { openBaoAt, type StreamingOpenBao } from "../../../components/openbao/openBaoClient";
-import { health, sealStatusIfUp, unseal } from "../../../components/openbao/openBaoStatus";
-import { freePort } from "../../../rehearsal/tools/freePort";
-import { baoBinary, HAS_FILE_STORAGE } from "./baoBinary";
+import { openBaoAt, type StreamingOpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { health, sealStatusIfUp, unseal } from "../../../components/openbao/openBaoStatus.ts";
+import { freePort } from "../../../rehearsal/tools/freePort.ts";
+import { baoBinary, HAS_FILE_STORAGE } from "./baoBinary.ts";
 
 export interface Keys {
   readonly key: string;

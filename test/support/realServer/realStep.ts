@@ -1,9 +1,9 @@
-import { OpenBaoUnreachable, type OpenBao } from "../../../components/openbao/openBaoClient";
-import type { AnyContext } from "../../../components/run/step";
-import type { Keys, RealBao } from "./realBao";
-import { StepFixture, SERVER_LABELS } from "../fixtures/stepContext";
-import { conceal } from "../../../components/openbao/keys/concealed";
-import type { AnyInput } from "../fixtures/stepInputs";
+import { OpenBaoUnreachable, type OpenBao } from "../../../components/openbao/openBaoClient.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import type { Keys, RealBao } from "./realBao.ts";
+import { StepFixture, SERVER_LABELS } from "../fixtures/stepContext.ts";
+import { conceal } from "../../../components/openbao/keys/concealed.ts";
+import type { AnyInput } from "../fixtures/stepInputs.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 const POD = `${NS}/pods/openbao-0`;

@@ -1,20 +1,20 @@
 // Applies the overlays of a SharedRepository to the throw-away cluster.
 import { execFileSync } from "node:child_process";
 import { dirname } from "node:path";
-import { textAt } from "../../../components/cluster/fields";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
-import { waitFor } from "../../../rehearsal/cluster/waitFor";
-import { crdFolder, startFluxControllers } from "../../../rehearsal/flux/controllers";
-import { installDefinitions } from "../../../rehearsal/flux/fluxInstall";
-import { MAIN } from "../../../rehearsal/flux/reviewedRepository";
-import { removeAtOnce } from "../../../rehearsal/source/removeFlux";
-import { startGitServer } from "../../../rehearsal/standins/gitServer/gitServer";
-import { locate } from "../../../rehearsal/tools/locate";
-import { partOf } from "../../../rehearsal/tools/toolList";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import type { Overlay, SharedRepository } from "./sharedRepository";
+import { textAt } from "../../../components/cluster/fields.ts";
+import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
+import { kubeconfigPath } from "../../../rehearsal/cluster/layout.ts";
+import { waitFor } from "../../../rehearsal/cluster/waitFor.ts";
+import { crdFolder, startFluxControllers } from "../../../rehearsal/flux/controllers.ts";
+import { installDefinitions } from "../../../rehearsal/flux/fluxInstall.ts";
+import { MAIN } from "../../../rehearsal/flux/reviewedRepository.ts";
+import { removeAtOnce } from "../../../rehearsal/source/removeFlux.ts";
+import { startGitServer } from "../../../rehearsal/standins/gitServer/gitServer.ts";
+import { locate } from "../../../rehearsal/tools/locate.ts";
+import { partOf } from "../../../rehearsal/tools/toolList.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import type { Overlay, SharedRepository } from "./sharedRepository.ts";
 
 const CONTROLLERS = ["source-controller", "kustomize-controller"] as const;
 /** The controllers see only objects with this label. Otherwise they would fetch each HelmRepository from the internet. */

@@ -4,12 +4,12 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parse, parseDocument, stringify, type Document } from "yaml";
-import { at, isMap } from "../../../components/cluster/fields";
-import { MAIN, publish, squashMerge } from "../../../rehearsal/flux/reviewedRepository";
-import { gitAs } from "../../../rehearsal/source/platformCheckout";
-import { platformObjects, PLATFORM_TREE } from "../../../rehearsal/source/platformFiles";
-import { toolPath } from "../../../rehearsal/tools/tools";
-import { BESIDE_THE_REHEARSAL } from "../onCluster/productionServer";
+import { at, isMap } from "../../../components/cluster/fields.ts";
+import { MAIN, publish, squashMerge } from "../../../rehearsal/flux/reviewedRepository.ts";
+import { gitAs } from "../../../rehearsal/source/platformCheckout.ts";
+import { platformObjects, PLATFORM_TREE } from "../../../rehearsal/source/platformFiles.ts";
+import { toolPath } from "../../../rehearsal/tools/tools.ts";
+import { BESIDE_THE_REHEARSAL } from "../onCluster/productionServer.ts";
 
 export const BASE_RELEASE = "base/helm-release.yaml";
 const VALUES = ["spec", "values"];

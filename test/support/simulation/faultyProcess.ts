@@ -1,8 +1,8 @@
 // The clients of one run of the program, which fails or dies at one of its calls.
-import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
-import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
-import { helmChild } from "../fakes/helmChild";
-import { manifestOf, type SimulatedCluster } from "./simulatedCluster";
+import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient.ts";
+import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient.ts";
+import { helmChild } from "../fakes/helmChild.ts";
+import { manifestOf, type SimulatedCluster } from "./simulatedCluster.ts";
 
 export const FAULTS = ["dies", "is refused", "loses the reply"] as const;
 

@@ -5,18 +5,19 @@ import { PassThrough } from "node:stream";
 import { mock } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import zlib from "node:zlib";
-import { readJournal } from "../../../components/cluster/journal";
-import { STAGES, type Stage } from "../../../components/config/configSchema";
-import { statusLines } from "../../../components/gate/status/statusText";
-import { NOW, ROOT_TOKEN, UNSEAL_KEY } from "../fixtures/gateFixture";
-import { initOutput, keyFileWith } from "../fixtures/keyFiles";
-import { withSimulatedTime } from "../simulatedTime";
-import { restoreCheckpoint, saveCheckpoint, type Checkpoint } from "./checkpoint";
-import type { Fault } from "./faultyProcess";
-import { OBSTACLES, type Obstacle } from "./obstacles";
-import type { ServerPods } from "./serverPods";
-import { RAFT_OBJECTS, SimulatedCluster, type Setup } from "./simulatedCluster";
-import { SimulatedUser } from "./simulatedUser";
+import { readJournal } from "../../../components/cluster/journal.ts";
+import { STAGES, type Stage } from "../../../components/config/configSchema.ts";
+import { statusLines } from "../../../components/gate/status/statusText.ts";
+import { NOW, ROOT_TOKEN, UNSEAL_KEY } from "../fixtures/gateFixture.ts";
+import { initOutput, keyFileWith } from "../fixtures/keyFiles.ts";
+import { withSimulatedTime } from "../simulatedTime.ts";
+import { restoreCheckpoint, saveCheckpoint, type Checkpoint } from "./checkpoint.ts";
+import type { Fault } from "./faultyProcess.ts";
+import { OBSTACLES, type Obstacle } from "./obstacles.ts";
+import type { ServerPods } from "./serverPods.ts";
+import { RAFT_OBJECTS, SimulatedCluster, type Setup } from "./simulatedCluster.ts";
+import { SimulatedUser } from "./simulatedUser.ts";
+import { syncBuiltinESMExports } from "node:module";
 
 const ROLLBACK = "npm run rollback -- prod";
 const stageCommand = (stage: Stage) => `npm run stage -- prod ${stage}`;
@@ -339,6 +340,7 @@ async function simulate<T>(
     mock.method(childProcess, "spawn", (...args: Parameters<typeof spawn>) =>
       args[0] === "helm" ? user.process.spawnHelm(args[1]) : spawn(...args),
     );
+    syncBuiltinESMExports();
     try {
       await settle();
       if (before === undefined) cluster.servers.unseal("openbao-0");
@@ -353,6 +355,7 @@ async function simulate<T>(
       });
     } finally {
       mock.reset();
+      syncBuiltinESMExports();
     }
   }, before?.time ?? NOW.getTime());
 }

@@ -1,13 +1,13 @@
 // A model of the Job controller. A Job goes on after the run that created it has died.
 import type { V1Job } from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
-import type { FakeKube } from "../fakes/fakeKube";
-import { UNSEAL_KEY } from "../fixtures/gateFixture";
-import { sealedStore } from "../fixtures/sealedStore";
-import { JOBS, PODS } from "../fixtures/stepContext";
-import { podOfJob } from "../fakes/jobsEnd";
-import type { Servers } from "./servers";
-import type { ScriptResult, Volume } from "./volume";
+import type { FakeKube } from "../fakes/fakeKube.ts";
+import { UNSEAL_KEY } from "../fixtures/gateFixture.ts";
+import { sealedStore } from "../fixtures/sealedStore.ts";
+import { JOBS, PODS } from "../fixtures/stepContext.ts";
+import { podOfJob } from "../fakes/jobsEnd.ts";
+import type { Servers } from "./servers.ts";
+import type { ScriptResult, Volume } from "./volume.ts";
 
 const { storedKeys, keyring } = sealedStore({ unsealKey: Buffer.from(UNSEAL_KEY, "hex") }).entries;
 const slice = `${storedKeys!.toString("base64")}.${keyring.toString("base64")}`;

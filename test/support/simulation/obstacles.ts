@@ -1,10 +1,10 @@
 // What makes a cutover give up after it has begun to apply the Helm values for Raft.
-import { textAt } from "../../../components/cluster/fields";
-import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
-import { STATEFUL_SET } from "../fixtures/gateFixture";
-import { CONFIG_MAP } from "./serverPods";
-import type { Setup, SimulatedCluster } from "./simulatedCluster";
-import { CONFIG_KEY } from "../../../components/chart/objects";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate.ts";
+import { STATEFUL_SET } from "../fixtures/gateFixture.ts";
+import { CONFIG_MAP } from "./serverPods.ts";
+import type { Setup, SimulatedCluster } from "./simulatedCluster.ts";
+import { CONFIG_KEY } from "../../../components/chart/objects.ts";
 
 export interface Obstacle {
   /** @default all set-ups */

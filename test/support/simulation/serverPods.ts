@@ -1,16 +1,16 @@
 // A model of the StatefulSet controller and the kubelet. Each change takes time, so a run can die in the middle of it.
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
-import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer";
-import { textAt } from "../../../components/cluster/fields";
-import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
-import { FENCE_TEXT } from "../../../components/jobs/stepJobs";
-import { isPodReady } from "../../../components/server/endpoints";
-import { COPYING, ended } from "../fakes/copyingPods";
-import { addPod, NS, STATEFUL_SET, usage, type GateFixture } from "../fixtures/gateFixture";
-import type { Server, Servers } from "./servers";
-import type { Volume } from "./volume";
-import { CONFIG_KEY } from "../../../components/chart/objects";
+import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer.ts";
+import { textAt } from "../../../components/cluster/fields.ts";
+import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate.ts";
+import { FENCE_TEXT } from "../../../components/jobs/stepJobs.ts";
+import { isPodReady } from "../../../components/server/endpoints.ts";
+import { COPYING, ended } from "../fakes/copyingPods.ts";
+import { addPod, NS, STATEFUL_SET, usage, type GateFixture } from "../fixtures/gateFixture.ts";
+import type { Server, Servers } from "./servers.ts";
+import type { Volume } from "./volume.ts";
+import { CONFIG_KEY } from "../../../components/chart/objects.ts";
 
 export const CONFIG_MAP = `${NS}/configmaps/openbao-config`;
 const REVISION = "controller-revision-hash";

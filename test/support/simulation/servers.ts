@@ -1,11 +1,11 @@
 // A model of the OpenBao processes, of their Raft cluster, and of a client that keeps writing.
 import { gunzipSync } from "node:zlib";
-import type { OpenBaoCall, OpenBaoReply, StreamingOpenBao } from "../../../components/openbao/openBaoClient";
-import { FakeOpenBao, fakeServer, peer } from "../fakes/fakeOpenBao";
-import { modelContent, ModelOpenBao } from "../fakes/modelOpenBao";
-import { ROOT_TOKEN } from "../fixtures/gateFixture";
-import { packed, snapshotParts } from "../fixtures/snapshotFile";
-import type { Store } from "./volume";
+import type { OpenBaoCall, OpenBaoReply, StreamingOpenBao } from "../../../components/openbao/openBaoClient.ts";
+import { FakeOpenBao, fakeServer, peer } from "../fakes/fakeOpenBao.ts";
+import { modelContent, ModelOpenBao } from "../fakes/modelOpenBao.ts";
+import { ROOT_TOKEN } from "../fixtures/gateFixture.ts";
+import { packed, snapshotParts } from "../fixtures/snapshotFile.ts";
+import type { Store } from "./volume.ts";
 
 export interface Server {
   readonly storage: "file" | "raft";

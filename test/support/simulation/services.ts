@@ -1,12 +1,12 @@
 // A model of the chart's Services, of the EndpointSlice controller, and of a client of the main Service.
 import type { V1Pod, V1Service } from "@kubernetes/client-node";
-import { at } from "../../../components/cluster/fields";
-import { isPodReady } from "../../../components/server/endpoints";
-import type { FakeKube } from "../fakes/fakeKube";
-import { selects } from "../fakes/fakeKubeRules";
-import { NS } from "../fixtures/gateFixture";
-import { LABELS } from "../fixtures/workloadObjects";
-import type { Servers } from "./servers";
+import { at } from "../../../components/cluster/fields.ts";
+import { isPodReady } from "../../../components/server/endpoints.ts";
+import type { FakeKube } from "../fakes/fakeKube.ts";
+import { selects } from "../fakes/fakeKubeRules.ts";
+import { NS } from "../fixtures/gateFixture.ts";
+import { LABELS } from "../fixtures/workloadObjects.ts";
+import type { Servers } from "./servers.ts";
 
 const pathOf = (service: string) => `${NS}/services/${service}`;
 

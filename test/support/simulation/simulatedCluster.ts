@@ -1,23 +1,23 @@
 // A cluster in memory that reacts to the program: the chart, the tool that applies it, the pods and the servers.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { isDeepStrictEqual } from "node:util";
-import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer";
-import { at, textAt } from "../../../components/cluster/fields";
-import { readJournal } from "../../../components/cluster/journal";
-import { KubeError } from "../../../components/cluster/kubeClient";
-import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
-import { FakeArgoCd } from "../fakes/fakeArgoCd";
-import { putServerConfig } from "../fakes/serverConfigMap";
-import { answerStartTests } from "../fakes/startTests";
-import { NS, OWNER, RELEASE, standaloneFixture, STATEFUL_SET } from "../fixtures/gateFixture";
-import { releaseSecret, revisionPath } from "../fixtures/helmRelease";
-import { runJobs } from "./jobs";
-import { CONFIG_MAP, ServerPods } from "./serverPods";
-import { Servers } from "./servers";
-import { Services } from "./services";
-import { Volume } from "./volume";
-import { LABELS } from "../fixtures/workloadObjects";
-import { CONFIG_KEY } from "../../../components/chart/objects";
+import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer.ts";
+import { at, textAt } from "../../../components/cluster/fields.ts";
+import { readJournal } from "../../../components/cluster/journal.ts";
+import { KubeError } from "../../../components/cluster/kubeClient.ts";
+import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate.ts";
+import { FakeArgoCd } from "../fakes/fakeArgoCd.ts";
+import { putServerConfig } from "../fakes/serverConfigMap.ts";
+import { answerStartTests } from "../fakes/startTests.ts";
+import { NS, OWNER, RELEASE, standaloneFixture, STATEFUL_SET } from "../fixtures/gateFixture.ts";
+import { releaseSecret, revisionPath } from "../fixtures/helmRelease.ts";
+import { runJobs } from "./jobs.ts";
+import { CONFIG_MAP, ServerPods } from "./serverPods.ts";
+import { Servers } from "./servers.ts";
+import { Services } from "./services.ts";
+import { Volume } from "./volume.ts";
+import { LABELS } from "../fixtures/workloadObjects.ts";
+import { CONFIG_KEY } from "../../../components/chart/objects.ts";
 
 export const SETUPS = {
   delivery: ["flux", "helm", "argocd", "external"],

@@ -1,8 +1,8 @@
 // A colleague who takes a migration over on another machine, without any file of the first operator.
-import { readKeys, readToken } from "../../../components/openbao/keys/keySource";
-import type { AnyContext } from "../../../components/run/step";
-import { keyFileWith } from "../fixtures/keyFiles";
-import type { Input } from "../fixtures/stepContext";
+import { readKeys, readToken } from "../../../components/openbao/keys/keySource.ts";
+import type { AnyContext } from "../../../components/run/step.ts";
+import { keyFileWith } from "../fixtures/keyFiles.ts";
+import type { Input } from "../fixtures/stepContext.ts";
 
 export const MISSING_FILE = "/nonexistent/of-the-first-operator";
 

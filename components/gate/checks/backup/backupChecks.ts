@@ -1,5 +1,5 @@
-import { lastDone } from "../../../cluster/journal";
-import { describeExpectedOutage, expectedOutageSeconds, measuredStore } from "../../../run/expectedOutage";
+import { lastDone } from "../../../cluster/journal.ts";
+import { describeExpectedOutage, expectedOutageSeconds, measuredStore } from "../../../run/expectedOutage.ts";
 import {
   fail,
   failIfAny,
@@ -9,17 +9,17 @@ import {
   judgeExisting,
   type Check,
   type Judgement,
-} from "../check";
-import { judgeAge } from "./judgeAge";
-import { valueOr } from "../../read/observed";
-import { clean } from "../../../text/text";
-import { FINAL_SNAPSHOT } from "../../../jobs/stepJobs";
-import type { ClosedNamespace } from "../../../openbao/namespaces";
-import { server0, hasLeftOldStore } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { bao, docsPath, removeConfig } from "../../../config/commands";
-import { waive } from "../../waivers";
-import { startDelays } from "../../derived/startDelays";
+} from "../check.ts";
+import { judgeAge } from "./judgeAge.ts";
+import { valueOr } from "../../read/observed.ts";
+import { clean } from "../../../text/text.ts";
+import { FINAL_SNAPSHOT } from "../../../jobs/stepJobs.ts";
+import type { ClosedNamespace } from "../../../openbao/namespaces.ts";
+import { server0, hasLeftOldStore } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { bao, docsPath, removeConfig } from "../../../config/commands.ts";
+import { waive } from "../../waivers.ts";
+import { startDelays } from "../../derived/startDelays.ts";
 
 /** Maximum age of the copy that stage backup made. An older copy lacks more than two days of writes. */
 const COPY_HOURS = 48;

@@ -1,6 +1,6 @@
-import { timeOf } from "../../../cluster/fields";
-import type { ClusterState } from "../../read/clusterState";
-import { fail, pass, type Judgement } from "../check";
+import { timeOf } from "../../../cluster/fields.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { fail, pass, type Judgement } from "../check.ts";
 
 const HOUR = 3_600_000;
 

@@ -1,11 +1,11 @@
 // Decides whether the server's data could be restored from one Velero Backup.
-import { timeOf } from "../../../cluster/fields";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { amount } from "../../../text/text";
-import type { VeleroView } from "../../read/backup/readVelero";
-import type { ClusterState } from "../../read/clusterState";
-import { fail, pass, unclear, type Judgement } from "../check";
-import { judgeAge } from "./judgeAge";
+import { timeOf } from "../../../cluster/fields.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { amount } from "../../../text/text.ts";
+import type { VeleroView } from "../../read/backup/readVelero.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { fail, pass, unclear, type Judgement } from "../check.ts";
+import { judgeAge } from "./judgeAge.ts";
 
 /** Maximum age of a Velero backup. Two days allow a daily backup to miss one run. */
 const VELERO_HOURS = 48;

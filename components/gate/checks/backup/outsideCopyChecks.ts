@@ -1,13 +1,13 @@
-import { lastDone } from "../../../cluster/journal";
-import { reaches } from "../../../config/configSchema";
-import { lastVerifiedSnapshot } from "../../../run/provedSnapshot";
-import { BACKUP_FILE_CHECK } from "../../derived/defaultBackup";
-import { hasLeftOldStore } from "../../derived/progress";
-import { valueOr } from "../../read/observed";
-import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
-import { setConfig } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
-import { isDone, phaseOf } from "../../../run/phase";
+import { lastDone } from "../../../cluster/journal.ts";
+import { reaches } from "../../../config/configSchema.ts";
+import { lastVerifiedSnapshot } from "../../../run/provedSnapshot.ts";
+import { BACKUP_FILE_CHECK } from "../../derived/defaultBackup.ts";
+import { hasLeftOldStore } from "../../derived/progress.ts";
+import { valueOr } from "../../read/observed.ts";
+import { fail, judgeObserved, notApplicable, pass, type Check } from "../check.ts";
+import { setConfig } from "../../../config/commands.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { isDone, phaseOf } from "../../../run/phase.ts";
 
 /** Checks that a backup exists outside the cluster's volumes, both before and after the migration. */
 export const outsideCopyChecks: readonly Check[] = [

@@ -1,9 +1,9 @@
-import { isEntryOf, type JournalEntry } from "../../../cluster/journal";
-import { STAGES, type MigrationConfig, reaches, type Stage } from "../../../config/configSchema";
-import { type Evidence, passedId } from "../../../run/evidence/evidence";
-import { planDifferences, planDigest } from "../../../run/evidence/planDigest";
-import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
-import { countsForVersion } from "../../../run/evidence/testBuild";
+import { isEntryOf, type JournalEntry } from "../../../cluster/journal.ts";
+import { STAGES, type MigrationConfig, reaches, type Stage } from "../../../config/configSchema.ts";
+import { type Evidence, passedId } from "../../../run/evidence/evidence.ts";
+import { planDifferences, planDigest } from "../../../run/evidence/planDigest.ts";
+import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel.ts";
+import { countsForVersion } from "../../../run/evidence/testBuild.ts";
 import {
   fail,
   failIfAny,
@@ -13,22 +13,22 @@ import {
   judgeExisting,
   type Check,
   type Judgement,
-} from "../check";
-import { timeOf } from "../../../cluster/fields";
-import { valueOr } from "../../read/observed";
-import { chartOfRange, planPartsOf, unresolved } from "../../derived/planParts";
+} from "../check.ts";
+import { timeOf } from "../../../cluster/fields.ts";
+import { valueOr } from "../../read/observed.ts";
+import { chartOfRange, planPartsOf, unresolved } from "../../derived/planParts.ts";
 import {
   cutoverIsUnderWay,
   isDataMigrated,
   isDone,
   observedStage,
   replicasAreUnderWay,
-} from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { docsPath, own, removeConfig } from "../../../config/commands";
-import { waive } from "../../waivers";
-import { rehearsesHarden } from "../../derived/rehearsableHarden";
-import { unsealMethodIn } from "../../derived/seal";
+} from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { docsPath, own, removeConfig } from "../../../config/commands.ts";
+import { waive } from "../../waivers.ts";
+import { rehearsesHarden } from "../../derived/rehearsableHarden.ts";
+import { unsealMethodIn } from "../../derived/seal.ts";
 
 const HOUR_MS = 3_600_000;
 /** How far the clocks of the rehearsal's machine and this machine may differ (F60). */

@@ -1,15 +1,15 @@
-import { kubectl } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import type { KeySecretView } from "../../../openbao/keys/keySecretView";
-import { amount } from "../../../text/text";
-import { hasLeftOldStore } from "../../derived/progress";
-import type { VeleroView } from "../../read/backup/readVelero";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { waive } from "../../waivers";
-import { fail, judgeObserved, notApplicable, pass, type Check, type Judgement } from "../check";
-import { expectedBackup, judgeVeleroBackup } from "./judgeVeleroBackup";
+import { kubectl } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import type { KeySecretView } from "../../../openbao/keys/keySecretView.ts";
+import { amount } from "../../../text/text.ts";
+import { hasLeftOldStore } from "../../derived/progress.ts";
+import type { VeleroView } from "../../read/backup/readVelero.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { waive } from "../../waivers.ts";
+import { fail, judgeObserved, notApplicable, pass, type Check, type Judgement } from "../check.ts";
+import { expectedBackup, judgeVeleroBackup } from "./judgeVeleroBackup.ts";
 
 /** A finding describes only the newest backups, because a schedule may have made hundreds. */
 const SHOWN_BACKUPS = 2;

@@ -1,4 +1,4 @@
-import { reaches } from "../../../config/configSchema";
+import { reaches } from "../../../config/configSchema.ts";
 import {
   fail,
   failIfAny,
@@ -8,17 +8,17 @@ import {
   shortList,
   type Check,
   type Judgement,
-} from "../check";
-import { timeOf } from "../../../cluster/fields";
-import { isHeld } from "../../read/cluster/readLease";
-import { valueOr } from "../../read/observed";
-import { ROLLBACK_PERMISSIONS_STAGE } from "../../permissions/permissions";
-import type { ClusterState } from "../../read/clusterState";
-import { amount } from "../../../text/text";
-import { docsPath, git, kubectl } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
-import { hasLanded } from "../../derived/progress";
-import { blockOnlyCutover } from "../git/dueCommits";
+} from "../check.ts";
+import { timeOf } from "../../../cluster/fields.ts";
+import { isHeld } from "../../read/cluster/readLease.ts";
+import { valueOr } from "../../read/observed.ts";
+import { ROLLBACK_PERMISSIONS_STAGE } from "../../permissions/permissions.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { amount } from "../../../text/text.ts";
+import { docsPath, git, kubectl } from "../../../config/commands.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { hasLanded } from "../../derived/progress.ts";
+import { blockOnlyCutover } from "../git/dueCommits.ts";
 
 /** Checks for a concurrent run, the user's Kubernetes permissions, and the Git checkout. */
 export const accessChecks: readonly Check[] = [

@@ -1,5 +1,5 @@
-import { isEntryOf } from "../../../cluster/journal";
-import type { MigrationConfig } from "../../../config/configSchema";
+import { isEntryOf } from "../../../cluster/journal.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
 import {
   fail,
   failIfAny,
@@ -10,18 +10,18 @@ import {
   unread,
   type Check,
   type Judgement,
-} from "../check";
-import { valueOr } from "../../read/observed";
-import { isDataMigrated } from "../../derived/progress";
-import { claimNeeds, podNeeds, shortages, type Needs } from "../../../cluster/quota";
-import type { AdmissionView } from "../../read/cluster/readAdmission";
-import type { ClusterState } from "../../read/clusterState";
-import { amount } from "../../../text/text";
-import { kubectl, setConfig } from "../../../config/commands";
-import type { RemedyPart } from "../../../config/remedy";
-import { stayWithOneNode, showQuotas } from "../shared/remedyParts";
-import { wholeSecurityContext } from "../shared/valuesRemedy";
-import { VALUES } from "../../../chart/values";
+} from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { isDataMigrated } from "../../derived/progress.ts";
+import { claimNeeds, podNeeds, shortages, type Needs } from "../../../cluster/quota.ts";
+import type { AdmissionView } from "../../read/cluster/readAdmission.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { amount } from "../../../text/text.ts";
+import { kubectl, setConfig } from "../../../config/commands.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { stayWithOneNode, showQuotas } from "../shared/remedyParts.ts";
+import { wholeSecurityContext } from "../shared/valuesRemedy.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 const JOB_REMEDY: readonly RemedyPart[] = [
   "If a ResourceQuota is too small, raise it during the migration. This shows how much of it is used:",

@@ -1,17 +1,17 @@
-import { fail, notApplicable, pass, judgeObserved, shortList, type Check, type Judgement } from "../check";
-import { docsPath, setConfig } from "../../../config/commands";
-import { OUR_LABELS } from "../../../cluster/fieldOwners";
-import { labelsAt } from "../../../cluster/fields";
-import { selectorMatchesLabels } from "../../../cluster/selector";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { DEFAULT_PREFIX } from "../../../openbao/config/telemetry";
-import type { ClusterState } from "../../read/clusterState";
-import type { MonitoringView, RuleSelection } from "../../read/monitoring/readMonitoring";
-import { valueOr } from "../../read/observed";
-import { waive } from "../../waivers";
-import { untilLanded } from "../shared/untilLanded";
-import { MONITORING_PAGE, unscrapedServers, type MonitorFinding } from "./monitorFinding";
+import { fail, notApplicable, pass, judgeObserved, shortList, type Check, type Judgement } from "../check.ts";
+import { docsPath, setConfig } from "../../../config/commands.ts";
+import { OUR_LABELS } from "../../../cluster/fieldOwners.ts";
+import { labelsAt } from "../../../cluster/fields.ts";
+import { selectorMatchesLabels } from "../../../cluster/selector.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { DEFAULT_PREFIX } from "../../../openbao/config/telemetry.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import type { MonitoringView, RuleSelection } from "../../read/monitoring/readMonitoring.ts";
+import { valueOr } from "../../read/observed.ts";
+import { waive } from "../../waivers.ts";
+import { untilLanded } from "../shared/untilLanded.ts";
+import { MONITORING_PAGE, unscrapedServers, type MonitorFinding } from "./monitorFinding.ts";
 
 export const MONITORS_CHECK = "servers-scraped";
 

@@ -1,5 +1,5 @@
-import { deliveryOf } from "../../../release/deliveryOf";
-import { helmReleaseOf } from "../../../release/release";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { helmReleaseOf } from "../../../release/release.ts";
 import {
   fail,
   notApplicable,
@@ -11,16 +11,16 @@ import {
   unread,
   type Check,
   type Judgement,
-} from "../check";
-import { amount } from "../../../text/text";
-import { docsPath, helm, kubectl, setConfig } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { hasLeftOldStore, isPausedBeforeStop } from "../../derived/progress";
-import { valueOr, type Observed } from "../../read/observed";
-import type { ClusterState } from "../../read/clusterState";
-import { SWITCH_CHART, VAULT_CHART } from "./vaultChart";
-import { isExact, plainVersion } from "../../../text/version";
+} from "../check.ts";
+import { amount } from "../../../text/text.ts";
+import { docsPath, helm, kubectl, setConfig } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { hasLeftOldStore, isPausedBeforeStop } from "../../derived/progress.ts";
+import { valueOr, type Observed } from "../../read/observed.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { SWITCH_CHART, VAULT_CHART } from "./vaultChart.ts";
+import { isExact, plainVersion } from "../../../text/version.ts";
 
 const FIND_SERVER: readonly RemedyPart[] = [
   "Find OpenBao's StatefulSet, and put its namespace and name into the config keys namespace and release. If it is not listed, check the config key context.",

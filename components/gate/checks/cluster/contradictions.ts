@@ -1,14 +1,14 @@
 // The cutover builds the Raft server from three config keys that must not change until stage land. This file finds
 // those that now differ from what the cutover used, for example because a colleague continues with a new stack.
 // The config key `replicas` has a check of its own.
-import { lastDone } from "../../../cluster/journal";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { Delivery } from "../../../config/deliveryConfig";
-import { MIGRATION_METHODS, type MethodName, type MigrationMethod } from "../../../config/migrationMethod";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { methodOfSteps, settingsOfPlan } from "../../derived/journalSettings";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
+import { lastDone } from "../../../cluster/journal.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { Delivery } from "../../../config/deliveryConfig.ts";
+import { MIGRATION_METHODS, type MethodName, type MigrationMethod } from "../../../config/migrationMethod.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { methodOfSteps, settingsOfPlan } from "../../derived/journalSettings.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
 
 export interface Contradiction {
   /** The config key. `carry` selects the migration method. */

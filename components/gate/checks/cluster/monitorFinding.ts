@@ -1,12 +1,12 @@
 // Says that no monitor will scrape a sealed server, and derives the monitor that does from the user's own.
-import { activeService, headlessService } from "../../../chart/objects";
-import { listAt } from "../../../cluster/fields";
-import { docsPath } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { snippetOf, type RemedyPart } from "../../../config/remedy";
-import { endpointsKey, type MonitorView } from "../../read/monitoring/monitorView";
-import type { MonitoringView } from "../../read/monitoring/readMonitoring";
-import { toYaml } from "../../../text/toYaml";
+import { activeService, headlessService } from "../../../chart/objects.ts";
+import { listAt } from "../../../cluster/fields.ts";
+import { docsPath } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { snippetOf, type RemedyPart } from "../../../config/remedy.ts";
+import { endpointsKey, type MonitorView } from "../../read/monitoring/monitorView.ts";
+import type { MonitoringView } from "../../read/monitoring/readMonitoring.ts";
+import { toYaml } from "../../../text/toYaml.ts";
 
 export const MONITORING_PAGE = "day-after.md#monitoring";
 const SWITCH = "serverTelemetry.serviceMonitor.enabled";

@@ -1,14 +1,14 @@
-import { alertRuleName } from "../../../cluster/alertRuleName";
-import { OUR_LABELS } from "../../../cluster/fieldOwners";
-import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
-import { kubectl, setConfig } from "../../../config/commands";
-import { reaches } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { endsOutage, hasLanded } from "../../derived/progress";
-import { policiesOf } from "../../derived/raftPorts";
-import { isBeforeCutover } from "../../derived/runBegins";
-import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
-import { renamePolicy } from "./renamePolicy";
+import { alertRuleName } from "../../../cluster/alertRuleName.ts";
+import { OUR_LABELS } from "../../../cluster/fieldOwners.ts";
+import { POLICY_NAME } from "../../../cluster/raftPolicyObjects.ts";
+import { kubectl, setConfig } from "../../../config/commands.ts";
+import { reaches } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { endsOutage, hasLanded } from "../../derived/progress.ts";
+import { policiesOf } from "../../derived/raftPorts.ts";
+import { isBeforeCutover } from "../../derived/runBegins.ts";
+import { fail, judgeObserved, notApplicable, pass, type Check } from "../check.ts";
+import { renamePolicy } from "./renamePolicy.ts";
 
 /** Pulumi takes over an existing object, as a new stack needs. These checks keep it from taking one of the user's. */
 export const nameChecks: readonly Check[] = [

@@ -1,13 +1,13 @@
-import { specsFor, type Policy } from "../../../cluster/networkPolicies";
-import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
-import { kubectl, setConfig } from "../../../config/commands";
-import { clean } from "../../../text/text";
-import { describeNeighbours, describeOtherMigration, neighboursPage } from "../../derived/neighbours";
-import { isPastOldServer, migrationHasBegun } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
-import { renamePolicy } from "./renamePolicy";
+import { specsFor, type Policy } from "../../../cluster/networkPolicies.ts";
+import { POLICY_NAME } from "../../../cluster/raftPolicyObjects.ts";
+import { kubectl, setConfig } from "../../../config/commands.ts";
+import { clean } from "../../../text/text.ts";
+import { describeNeighbours, describeOtherMigration, neighboursPage } from "../../derived/neighbours.ts";
+import { isPastOldServer, migrationHasBegun } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { fail, judgeObserved, notApplicable, pass, type Check } from "../check.ts";
+import { renamePolicy } from "./renamePolicy.ts";
 
 const EXPECTED = "no object of another release under a name that this migration needs";
 

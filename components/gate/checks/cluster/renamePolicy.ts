@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import type { Policy } from "../../../cluster/networkPolicies";
-import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
-import { kubectl } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { snippetOf, type RemedyPart } from "../../../config/remedy";
-import { toYaml } from "../../../text/toYaml";
+import type { Policy } from "../../../cluster/networkPolicies.ts";
+import { POLICY_NAME } from "../../../cluster/raftPolicyObjects.ts";
+import { kubectl } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { snippetOf, type RemedyPart } from "../../../config/remedy.ts";
+import { toYaml } from "../../../text/toYaml.ts";
 
 /** Returns how to give the policy openbao-raft another name, without a moment in which its pods lack it. */
 export function renamePolicy(

@@ -1,15 +1,15 @@
-import { kubectl, own, pulumi, removeConfig, setConfig } from "../../../config/commands";
-import type { RemedyPart } from "../../../config/remedy";
-import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
-import { needsRaftValues } from "../../diagnosis/oldValues";
-import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
-import { contradictions } from "./contradictions";
-import { isPastOldServer, hasLanded } from "../../derived/progress";
-import { valueOr } from "../../read/observed";
-import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";
-import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget";
-import { migratedRelease } from "../../../run/releaseJournal";
-import { clean } from "../../../text/text";
+import { kubectl, own, pulumi, removeConfig, setConfig } from "../../../config/commands.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel.ts";
+import { needsRaftValues } from "../../diagnosis/oldValues.ts";
+import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis.ts";
+import { contradictions } from "./contradictions.ts";
+import { isPastOldServer, hasLanded } from "../../derived/progress.ts";
+import { valueOr } from "../../read/observed.ts";
+import { fail, notApplicable, pass, judgeObserved, type Check } from "../check.ts";
+import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget.ts";
+import { migratedRelease } from "../../../run/releaseJournal.ts";
+import { clean } from "../../../text/text.ts";
 
 const CHOOSE_CONTEXT: readonly RemedyPart[] = [
   "If this is the wrong cluster, list your contexts, and put the right one into the config key context:",

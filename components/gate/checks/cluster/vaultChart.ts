@@ -1,5 +1,5 @@
 // What `init` and the gate say about OpenBao on HashiCorp's chart, whose pods have other paths and variables.
-import { docsPath } from "../../../config/commands";
+import { docsPath } from "../../../config/commands.ts";
 
 export const VAULT_CHART = "HashiCorp's Vault chart, or a copy of it such as OpenBao's chart before 0.4.0";
 

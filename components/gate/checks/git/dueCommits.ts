@@ -1,14 +1,14 @@
 // Tells which stage still has to commit, and from when on a finding about those commits blocks a run.
 import { posix } from "node:path";
-import { VALUES_KEYS, type SharedFile } from "../../../checkout/sharedFiles";
-import { at } from "../../../cluster/fields";
-import { isEntryOf, lastDone } from "../../../cluster/journal";
-import { reaches, type MigrationConfig } from "../../../config/configSchema";
-import { hasLanded, hasLeftOldStore, migrationHasBegun } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import type { SharingView } from "../../read/readSharing";
-import { judgeObserved, notApplicable, type Judgement } from "../check";
+import { VALUES_KEYS, type SharedFile } from "../../../checkout/sharedFiles.ts";
+import { at } from "../../../cluster/fields.ts";
+import { isEntryOf, lastDone } from "../../../cluster/journal.ts";
+import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
+import { hasLanded, hasLeftOldStore, migrationHasBegun } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import type { SharingView } from "../../read/readSharing.ts";
+import { judgeObserved, notApplicable, type Judgement } from "../check.ts";
 
 export type CommittingStage = "land" | "harden";
 type CommittedFile = Pick<SharedFile, "key" | "file">;

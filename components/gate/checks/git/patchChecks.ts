@@ -1,15 +1,15 @@
 // This check makes sure that the committed Helm values reach this cluster's server.
-import { OWNED_VALUES } from "../../../chart/modes";
-import { valuesFileOf } from "../../../checkout/landPlan";
-import { overlap } from "../../../checkout/laterPatches";
-import { setConfig } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { askToSet } from "../../../config/remedy";
-import { clean } from "../../../text/text";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import type { SharingView } from "../../read/readSharing";
-import { fail, notApplicable, pass, shortList, type Check, type Judgement } from "../check";
+import { OWNED_VALUES } from "../../../chart/modes.ts";
+import { valuesFileOf } from "../../../checkout/landPlan.ts";
+import { overlap } from "../../../checkout/laterPatches.ts";
+import { setConfig } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { clean } from "../../../text/text.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import type { SharingView } from "../../read/readSharing.ts";
+import { fail, notApplicable, pass, shortList, type Check, type Judgement } from "../check.ts";
 import {
   blockOnlyCutover,
   dueCommits,
@@ -17,8 +17,8 @@ import {
   warnUntilDue,
   withSharing,
   type CommittingStage,
-} from "./dueCommits";
-import { listInApplication } from "./sharingRemedy";
+} from "./dueCommits.ts";
+import { listInApplication } from "./sharingRemedy.ts";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
 

@@ -1,12 +1,12 @@
 // These checks keep the commits of one cluster's migration from reaching another cluster.
-import { describeSharing } from "../../../checkout/sharedFiles";
-import { docsPath } from "../../../config/commands";
-import { migrationHasBegun } from "../../derived/progress";
-import { valueOr } from "../../read/observed";
-import { waive } from "../../waivers";
-import { fail, notApplicable, pass, shortList, type Check } from "../check";
-import { awaitsMerge, dueCommits, hasValues, warnUntilDue, withSharing } from "./dueCommits";
-import { SHARED_FILES_CHECK, sharingRemedy } from "./sharingRemedy";
+import { describeSharing } from "../../../checkout/sharedFiles.ts";
+import { docsPath } from "../../../config/commands.ts";
+import { migrationHasBegun } from "../../derived/progress.ts";
+import { valueOr } from "../../read/observed.ts";
+import { waive } from "../../waivers.ts";
+import { fail, notApplicable, pass, shortList, type Check } from "../check.ts";
+import { awaitsMerge, dueCommits, hasValues, warnUntilDue, withSharing } from "./dueCommits.ts";
+import { SHARED_FILES_CHECK, sharingRemedy } from "./sharingRemedy.ts";
 
 export const UNSEEN_READERS_CHECK = "unseen-readers";
 

@@ -1,14 +1,14 @@
 // Shows how to give each shared file a counterpart that only this cluster reads.
 import { posix } from "node:path";
-import type { FileKey, SharedFile } from "../../../checkout/sharedFiles";
-import { docsPath, kubectl, removeConfig, setConfig } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { askToSet, snippetOf, type RemedyPart } from "../../../config/remedy";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { clean } from "../../../text/text";
-import type { SharingView } from "../../read/readSharing";
-import { waive } from "../../waivers";
-import { toYaml } from "../../../text/toYaml";
+import type { FileKey, SharedFile } from "../../../checkout/sharedFiles.ts";
+import { docsPath, kubectl, removeConfig, setConfig } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { askToSet, snippetOf, type RemedyPart } from "../../../config/remedy.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { clean } from "../../../text/text.ts";
+import type { SharingView } from "../../read/readSharing.ts";
+import { waive } from "../../waivers.ts";
+import { toYaml } from "../../../text/toYaml.ts";
 
 export const SHARED_FILES_CHECK = "shared-files";
 

@@ -1,7 +1,7 @@
-import { fail, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
-import { clean } from "../../../text/text";
-import { hasNewKeys, hasLeftOldStore } from "../../derived/progress";
-import { git, removeConfig } from "../../../config/commands";
+import { fail, notApplicable, pass, judgeObserved, unclear, type Check } from "../check.ts";
+import { clean } from "../../../text/text.ts";
+import { hasNewKeys, hasLeftOldStore } from "../../derived/progress.ts";
+import { git, removeConfig } from "../../../config/commands.ts";
 
 const NOT_CONFIGURED = "the config key git.keySecret is not set";
 const COMMIT_COPY =

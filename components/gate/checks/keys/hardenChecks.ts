@@ -1,4 +1,4 @@
-import { clean } from "../../../text/text";
+import { clean } from "../../../text/text.ts";
 import {
   GENERATE_ROOT,
   generateRootNeedsToken,
@@ -6,17 +6,17 @@ import {
   isGranted,
   LEASES_REMEDY,
   ROTATE,
-} from "../../../openbao/hardenNeeds";
-import { pluginSealProblem } from "../../../openbao/config/sealStanza";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "../check";
-import { valueOr } from "../../read/observed";
-import { sealIsChanging } from "../../derived/progress";
-import { sealOf } from "../../derived/seal";
-import { docsPath } from "../../../config/commands";
-import { writePolicy } from "../shared/remedyParts";
-import { isEntryOf } from "../../../cluster/journal";
-import { USE_A_SECRET } from "../../../openbao/config/literalCredentials";
-import { VALUES } from "../../../chart/values";
+} from "../../../openbao/hardenNeeds.ts";
+import { pluginSealProblem } from "../../../openbao/config/sealStanza.ts";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { sealIsChanging } from "../../derived/progress.ts";
+import { sealOf } from "../../derived/seal.ts";
+import { docsPath } from "../../../config/commands.ts";
+import { writePolicy } from "../shared/remedyParts.ts";
+import { isEntryOf } from "../../../cluster/journal.ts";
+import { USE_A_SECRET } from "../../../openbao/config/literalCredentials.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 /**
  * Checks the preconditions of the optional stage harden, which replaces the stored unseal key and can revoke

@@ -1,6 +1,6 @@
-import { isEntryOf, lastDone } from "../../../cluster/journal";
-import { amount } from "../../../text/text";
-import type { MigrationConfig } from "../../../config/configSchema";
+import { isEntryOf, lastDone } from "../../../cluster/journal.ts";
+import { amount } from "../../../text/text.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
 import {
   fail,
   failIfAny,
@@ -10,27 +10,27 @@ import {
   unread,
   type Check,
   type Judgement,
-} from "../check";
-import { valueOr } from "../../read/observed";
+} from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
 import {
   cutoverIsUnderWay,
   isDataMigrated,
   server0,
   migrationHasBegun,
   endsOutage,
-} from "../../derived/progress";
-import type { KeyShape } from "../../../openbao/keys/keySecretView";
-import type { ClusterState } from "../../read/clusterState";
-import { shareNames } from "../../../openbao/keys/keySecret";
-import type { SealStatus } from "../../../openbao/openBaoStatus";
-import { unsealMethodIn } from "../../derived/seal";
-import { MIGRATION_METHODS } from "../../../config/migrationMethod";
-import type { Remedy } from "../../../config/remedy";
-import { keyWriters } from "./keyWriters";
-import { docsPath, setConfig } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
-import { runStage } from "../shared/remedyParts";
-import { keyPlaceNoun, SAVE_PRESENT_KEY, addRightKey } from "../../../openbao/keys/keySource";
+} from "../../derived/progress.ts";
+import type { KeyShape } from "../../../openbao/keys/keySecretView.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { shareNames } from "../../../openbao/keys/keySecret.ts";
+import type { SealStatus } from "../../../openbao/openBaoStatus.ts";
+import { unsealMethodIn } from "../../derived/seal.ts";
+import { MIGRATION_METHODS } from "../../../config/migrationMethod.ts";
+import type { Remedy } from "../../../config/remedy.ts";
+import { keyWriters } from "./keyWriters.ts";
+import { docsPath, setConfig } from "../../../config/commands.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { runStage } from "../shared/remedyParts.ts";
+import { keyPlaceNoun, SAVE_PRESENT_KEY, addRightKey } from "../../../openbao/keys/keySource.ts";
 
 /**
  * Checks the format of the Secret with the unseal key and the root token. Whether the key really unseals this

@@ -1,7 +1,7 @@
 // Identifies the tools that write the key Secret, and gives the remedy that stops each of them.
-import { kubectl } from "../../../config/commands";
-import type { RemedyPart } from "../../../config/remedy";
-import type { KeySecretView } from "../../../openbao/keys/keySecretView";
+import { kubectl } from "../../../config/commands.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import type { KeySecretView } from "../../../openbao/keys/keySecretView.ts";
 
 export interface KeyWriter {
   readonly found: string;

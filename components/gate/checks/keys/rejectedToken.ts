@@ -1,10 +1,10 @@
 // The remedy for a token that OpenBao no longer knows. None of its commands needs a token.
-import { docsPath, kubectl } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { askToSet, type RemedyPart } from "../../../config/remedy";
-import { server0 } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { DO_NOT_RESTART, survivesRestart } from "../shared/remedyParts";
+import { docsPath, kubectl } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { askToSet, type RemedyPart } from "../../../config/remedy.ts";
+import { server0 } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { DO_NOT_RESTART, survivesRestart } from "../shared/remedyParts.ts";
 
 /** The supported versions that still serve sys/generate-root without a setting in the listener. */
 const SERVES_GENERATE_ROOT = /^v?2\.(?:4\.|5\.[0-2](?!\d))/;

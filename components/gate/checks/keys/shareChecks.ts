@@ -1,11 +1,11 @@
-import { sealOf, unsealMethodIn, sharesWereDistributed } from "../../derived/seal";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
-import { removeConfig } from "../../../config/commands";
-import { amount } from "../../../text/text";
-import { askToSet } from "../../../config/remedy";
-import { describeKeyFile } from "../../../openbao/keys/keyFile";
-import type { SealStatus } from "../../../openbao/openBaoStatus";
-import { useKeyHolders } from "../../../openbao/keys/keySource";
+import { sealOf, unsealMethodIn, sharesWereDistributed } from "../../derived/seal.ts";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check.ts";
+import { removeConfig } from "../../../config/commands.ts";
+import { amount } from "../../../text/text.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { describeKeyFile } from "../../../openbao/keys/keyFile.ts";
+import type { SealStatus } from "../../../openbao/openBaoStatus.ts";
+import { useKeyHolders } from "../../../openbao/keys/keySource.ts";
 
 const NOT_USED = "the program does not unseal with a key file";
 

@@ -1,13 +1,13 @@
-import { isEntryOf } from "../../../cluster/journal";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { SNAPSHOT } from "../../../openbao/hardenNeeds";
-import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries";
-import { valueOr } from "../../read/observed";
-import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao";
-import type { ClusterState } from "../../read/clusterState";
-import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage } from "../../derived/progress";
-import { unsealMethodIn } from "../../derived/seal";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
+import { isEntryOf } from "../../../cluster/journal.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { SNAPSHOT } from "../../../openbao/hardenNeeds.ts";
+import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries.ts";
+import { valueOr } from "../../read/observed.ts";
+import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage } from "../../derived/progress.ts";
+import { unsealMethodIn } from "../../derived/seal.ts";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "../check.ts";
 import {
   NEW_KEYS,
   NO_KEY_FILE,
@@ -16,14 +16,14 @@ import {
   newKeysAreDue,
   shapeProblem,
   expectsTokenInSecret,
-} from "./keyChecks";
-import type { Snippet } from "../../../config/remedy";
-import { docsPath } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
-import { waive } from "../../waivers";
-import { writePolicy } from "../shared/remedyParts";
-import { supplyToken } from "../../../openbao/keys/tokenProblem";
-import { replaceRejectedToken } from "./rejectedToken";
+} from "./keyChecks.ts";
+import type { Snippet } from "../../../config/remedy.ts";
+import { docsPath } from "../../../config/commands.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { waive } from "../../waivers.ts";
+import { writePolicy } from "../shared/remedyParts.ts";
+import { supplyToken } from "../../../openbao/keys/tokenProblem.ts";
+import { replaceRejectedToken } from "./rejectedToken.ts";
 
 /** Checks the OpenBao token, which comes from the key Secret or from a file. */
 export const tokenChecks: readonly Check[] = [

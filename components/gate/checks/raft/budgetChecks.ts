@@ -1,8 +1,8 @@
-import { failIfAny, fail, pass, judgeObserved, judgeExisting, type Check } from "../check";
-import { valueOr } from "../../read/observed";
-import { isDataMigrated } from "../../derived/progress";
-import { allowedDisruptions, resolvePodCount } from "../../../cluster/budget";
-import { VALUES } from "../../../chart/values";
+import { failIfAny, fail, pass, judgeObserved, judgeExisting, type Check } from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { isDataMigrated } from "../../derived/progress.ts";
+import { allowedDisruptions, resolvePodCount } from "../../../cluster/budget.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 /**
  * Checks the PodDisruptionBudget, which limits how many servers a node drain may evict at once. The step that

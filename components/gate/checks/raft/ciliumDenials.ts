@@ -1,12 +1,12 @@
 // Works out which of a server's connections the deny rules of a Cilium policy can match.
 import { BlockList, isIPv6 } from "node:net";
-import type { Destination } from "../../../cluster/apiServerEgress";
-import { at, listAt, textAt, textsAt } from "../../../cluster/fields";
-import { denyRules, DIRECTIONS, type PodIdentity, type Policy } from "../../../cluster/networkPolicies";
-import { peerPorts } from "../../../cluster/raftPolicyObjects";
-import { isAmbient } from "../../../jobs/serviceMesh";
-import { coversServerPort, hasAnyPeer, namesPeer, type PolicySubjects } from "../../read/raft/readPolicies";
-import { answer, coversApiPort, coversDnsPods, coversDnsPort, hasEntity, type Allowed } from "./serverEgress";
+import type { Destination } from "../../../cluster/apiServerEgress.ts";
+import { at, listAt, textAt, textsAt } from "../../../cluster/fields.ts";
+import { denyRules, DIRECTIONS, type PodIdentity, type Policy } from "../../../cluster/networkPolicies.ts";
+import { peerPorts } from "../../../cluster/raftPolicyObjects.ts";
+import { isAmbient } from "../../../jobs/serviceMesh.ts";
+import { coversServerPort, hasAnyPeer, namesPeer, type PolicySubjects } from "../../read/raft/readPolicies.ts";
+import { answer, coversApiPort, coversDnsPods, coversDnsPort, hasEntity, type Allowed } from "./serverEgress.ts";
 
 /** Returns the ports that the policy denies between two servers. Cilium matches no pod by its address. */
 export function deniedPeerPorts(policy: Policy, { servers }: PolicySubjects): number[] {

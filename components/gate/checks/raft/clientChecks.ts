@@ -2,19 +2,19 @@ import {
   DISABLE_STANDBY_READS,
   DISABLE_STANDBY_READS_LINE,
   losesSettingInMerge,
-} from "../../../openbao/config/standbyReads";
+} from "../../../openbao/config/standbyReads.ts";
 import {
   acceptStandbyReads,
   addSetting,
   LOST_IN_MERGE,
   useOneConfigFile,
-} from "../../availability/staleReads";
-import { tagOf } from "../../../openbao/imageTag";
-import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../derived/progress";
-import { valueOr } from "../../read/observed";
-import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
-import { advertiseCoveredName, uncoveredHost } from "./leaderAddress";
-import { applyValues, restartServer } from "../shared/remedyParts";
+} from "../../availability/staleReads.ts";
+import { tagOf } from "../../../openbao/imageTag.ts";
+import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../derived/progress.ts";
+import { valueOr } from "../../read/observed.ts";
+import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check.ts";
+import { advertiseCoveredName, uncoveredHost } from "./leaderAddress.ts";
+import { applyValues, restartServer } from "../shared/remedyParts.ts";
 
 /** Checks that clients get from several servers what they have got from the single one. */
 export const clientChecks: readonly Check[] = [

@@ -1,4 +1,4 @@
-import { reaches } from "../../../config/configSchema";
+import { reaches } from "../../../config/configSchema.ts";
 import {
   failIfAny,
   notApplicable,
@@ -8,15 +8,15 @@ import {
   shortList,
   fail,
   type Check,
-} from "../check";
-import { isPastOldServer, isPastStage } from "../../derived/progress";
-import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
-import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
-import { isOfKarpenter } from "../../../cluster/nodeAutoscaler";
-import { kubectl } from "../../../config/commands";
-import { valueOr } from "../../read/observed";
-import { serverValues } from "../shared/valuesRemedy";
-import { keepRest, VALUES } from "../../../chart/values";
+} from "../check.ts";
+import { isPastOldServer, isPastStage } from "../../derived/progress.ts";
+import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction.ts";
+import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload.ts";
+import { isOfKarpenter } from "../../../cluster/nodeAutoscaler.ts";
+import { kubectl } from "../../../config/commands.ts";
+import { valueOr } from "../../read/observed.ts";
+import { serverValues } from "../shared/valuesRemedy.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
 
 /**
  * Pod annotations that encourage an eviction, each with the value that has that effect. `undefined` means any

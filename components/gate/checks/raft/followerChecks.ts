@@ -1,19 +1,19 @@
-import { END_THE_HOOK } from "../../../server/podTrouble";
-import { ACCEPT_FOLLOWERS, failsStandby } from "../../../cluster/readinessProbe";
-import type { StatefulSetView } from "../../../cluster/readWorkload";
-import { own } from "../../../config/commands";
-import { PORT_TAKEN } from "../../../openbao/config/clusterAddress";
-import { usesProxy, routeBypassingProxy } from "../../../openbao/config/joinRoute";
-import { admitPeers, deniesPeer, describeDenial, POD_RANGE } from "../../../openbao/config/proxyProtocol";
-import { describeMixedTls, mixedTlsRemedy } from "../../diagnosis/listenerRemedies";
-import { podHost } from "../../../openbao/config/retryJoin";
-import { missingVotePaths, VOTE_PATHS } from "../../../openbao/raftVotes";
-import { clientServices, isUnprotected } from "../../availability/clientServices";
-import { protectClients } from "../../availability/protectClients";
-import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded, server0 } from "../../derived/progress";
-import { userServiceValues } from "../../derived/servicePlan";
-import { valueOr } from "../../read/observed";
-import { withFollowersDue } from "../shared/withFollowersDue";
+import { END_THE_HOOK } from "../../../server/podTrouble.ts";
+import { ACCEPT_FOLLOWERS, failsStandby } from "../../../cluster/readinessProbe.ts";
+import type { StatefulSetView } from "../../../cluster/readWorkload.ts";
+import { own } from "../../../config/commands.ts";
+import { PORT_TAKEN } from "../../../openbao/config/clusterAddress.ts";
+import { usesProxy, routeBypassingProxy } from "../../../openbao/config/joinRoute.ts";
+import { admitPeers, deniesPeer, describeDenial, POD_RANGE } from "../../../openbao/config/proxyProtocol.ts";
+import { describeMixedTls, mixedTlsRemedy } from "../../diagnosis/listenerRemedies.ts";
+import { podHost } from "../../../openbao/config/retryJoin.ts";
+import { missingVotePaths, VOTE_PATHS } from "../../../openbao/raftVotes.ts";
+import { clientServices, isUnprotected } from "../../availability/clientServices.ts";
+import { protectClients } from "../../availability/protectClients.ts";
+import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded, server0 } from "../../derived/progress.ts";
+import { userServiceValues } from "../../derived/servicePlan.ts";
+import { valueOr } from "../../read/observed.ts";
+import { withFollowersDue } from "../shared/withFollowersDue.ts";
 import {
   fail,
   failIfAny,
@@ -23,10 +23,10 @@ import {
   judgeExisting,
   shortList,
   type Check,
-} from "../check";
-import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts";
-import { headlessService } from "../../../chart/objects";
-import { keepRest, VALUES } from "../../../chart/values";
+} from "../check.ts";
+import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts.ts";
+import { headlessService } from "../../../chart/objects.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
 
 const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, change it there.";
 

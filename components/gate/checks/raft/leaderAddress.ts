@@ -2,16 +2,16 @@
 // of its own. A Service's name would lead the client back to the same standby, over its open connection, and the Go
 // client takes that second redirect for an empty, successful response.
 import type { PeerCertificate } from "node:tls";
-import { identityError } from "../../../cluster/certificateNames";
-import { clean } from "../../../text/text";
-import { kubectl } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { serverNameAmong } from "../../diagnosis/silentServer";
-import { serverValues } from "../shared/valuesRemedy";
-import { applyValues } from "../shared/remedyParts";
-import { headlessService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
+import { identityError } from "../../../cluster/certificateNames.ts";
+import { clean } from "../../../text/text.ts";
+import { kubectl } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { serverNameAmong } from "../../diagnosis/silentServer.ts";
+import { serverValues } from "../shared/valuesRemedy.ts";
+import { applyValues } from "../shared/remedyParts.ts";
+import { headlessService } from "../../../chart/objects.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 /** The chart defines this variable before BAO_API_ADDR, so Kubernetes expands it there. HOSTNAME comes too late. */
 const POD_NAME = "$(BAO_K8S_POD_NAME)";

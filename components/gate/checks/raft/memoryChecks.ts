@@ -1,14 +1,14 @@
-import { bao } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { requestedRollbackMode } from "../../../config/rollbackMode";
-import { describeMounts } from "../../../openbao/differences/differences";
-import { describeCachedKeys } from "../../../openbao/differences/unstoredKeys";
-import { TRANSIT_CACHE_CHECK, UNUSED_KV_CHECK } from "../../../run/stepInput";
-import { dueStages } from "../../approval/dueStages";
-import { hasStopped, server0 } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { fail, notApplicable, type Check } from "../check";
-import { storeKeysAndWaive, writePolicy } from "../shared/remedyParts";
+import { bao } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { requestedRollbackMode } from "../../../config/rollbackMode.ts";
+import { describeMounts } from "../../../openbao/differences/differences.ts";
+import { describeCachedKeys } from "../../../openbao/differences/unstoredKeys.ts";
+import { TRANSIT_CACHE_CHECK, UNUSED_KV_CHECK } from "../../../run/stepInput.ts";
+import { dueStages } from "../../approval/dueStages.ts";
+import { hasStopped, server0 } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { fail, notApplicable, type Check } from "../check.ts";
+import { storeKeysAndWaive, writePolicy } from "../shared/remedyParts.ts";
 
 /**
  * Checks for data that a Raft leader keeps in its memory although it has failed to store it. If the mounts cannot be read

@@ -10,23 +10,23 @@ import {
   unread,
   type Check,
   type Judgement,
-} from "../check";
-import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit";
-import { isDataMigrated, isPastStage } from "../../derived/progress";
-import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
-import { withFollowersDue } from "../shared/withFollowersDue";
-import { openRaftPorts, policiesOf } from "../../derived/raftPorts";
-import type { PolicyView } from "../../read/raft/readPolicies";
-import { valueOr } from "../../read/observed";
-import { FOLLOWER_NODES_CHECK } from "../../../run/stepInput";
-import type { UnplacedFollower } from "../../../server/successor/followerPlaces";
-import { amount } from "../../../text/text";
-import { kubectl, pulumi } from "../../../config/commands";
-import { waive } from "../../waivers";
-import { runStage, stayWithOneNode } from "../shared/remedyParts";
-import { ACTIVE_LABEL, activeService, headlessService } from "../../../chart/objects";
-import { keepRest, VALUES } from "../../../chart/values";
-import { isServerExposed } from "../../derived/exposedServer";
+} from "../check.ts";
+import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit.ts";
+import { isDataMigrated, isPastStage } from "../../derived/progress.ts";
+import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects.ts";
+import { withFollowersDue } from "../shared/withFollowersDue.ts";
+import { openRaftPorts, policiesOf } from "../../derived/raftPorts.ts";
+import type { PolicyView } from "../../read/raft/readPolicies.ts";
+import { valueOr } from "../../read/observed.ts";
+import { FOLLOWER_NODES_CHECK } from "../../../run/stepInput.ts";
+import type { UnplacedFollower } from "../../../server/successor/followerPlaces.ts";
+import { amount } from "../../../text/text.ts";
+import { kubectl, pulumi } from "../../../config/commands.ts";
+import { waive } from "../../waivers.ts";
+import { runStage, stayWithOneNode } from "../shared/remedyParts.ts";
+import { ACTIVE_LABEL, activeService, headlessService } from "../../../chart/objects.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
+import { isServerExposed } from "../../derived/exposedServer.ts";
 
 const LET_POOL_GROW =
   "Make sure that the limits of the node pool allow the new nodes. A follower that gets no node within podTimeoutSeconds is removed again, and OpenBao stays available.";

@@ -1,24 +1,24 @@
-import { allowEgress, deleteBoth, type Destination } from "../../../cluster/apiServerEgress";
+import { allowEgress, deleteBoth, type Destination } from "../../../cluster/apiServerEgress.ts";
 import {
   denyRules,
   DIRECTIONS,
   isolates,
   type PodIdentity,
   type Policy,
-} from "../../../cluster/networkPolicies";
-import { peerPorts, POLICY_NAME } from "../../../cluster/raftPolicyObjects";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { restrictsAll, testedServers } from "../../../jobs/probePolicies";
-import { isAmbient } from "../../../jobs/serviceMesh";
-import { deniedPeerPorts, deniesEgress } from "./ciliumDenials";
-import { isPastOldServer, isPastStage } from "../../derived/progress";
-import { policiesOf } from "../../derived/raftPorts";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { allowsPeer, type PolicySubjects } from "../../read/raft/readPolicies";
-import { allowsEgress, type Allowed } from "./serverEgress";
-import { waive } from "../../waivers";
-import { withFollowersDue } from "../shared/withFollowersDue";
+} from "../../../cluster/networkPolicies.ts";
+import { peerPorts, POLICY_NAME } from "../../../cluster/raftPolicyObjects.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { restrictsAll, testedServers } from "../../../jobs/probePolicies.ts";
+import { isAmbient } from "../../../jobs/serviceMesh.ts";
+import { deniedPeerPorts, deniesEgress } from "./ciliumDenials.ts";
+import { isPastOldServer, isPastStage } from "../../derived/progress.ts";
+import { policiesOf } from "../../derived/raftPorts.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { allowsPeer, type PolicySubjects } from "../../read/raft/readPolicies.ts";
+import { allowsEgress, type Allowed } from "./serverEgress.ts";
+import { waive } from "../../waivers.ts";
+import { withFollowersDue } from "../shared/withFollowersDue.ts";
 import {
   fail,
   judgeObserved,
@@ -28,7 +28,7 @@ import {
   unclear,
   type Check,
   type Judgement,
-} from "../check";
+} from "../check.ts";
 
 /**
  * Evaluates the network policies against the labels that each server will really have. These checks name a certain

@@ -1,6 +1,6 @@
-import { peerOf } from "../../../openbao/openBaoStatus";
-import { restoreVoters, voterProblems } from "../../../openbao/raftVotes";
-import { diagnosePod } from "../../diagnosis/podDiagnosis";
+import { peerOf } from "../../../openbao/openBaoStatus.ts";
+import { restoreVoters, voterProblems } from "../../../openbao/raftVotes.ts";
+import { diagnosePod } from "../../diagnosis/podDiagnosis.ts";
 import {
   fail,
   failIfAny,
@@ -10,22 +10,22 @@ import {
   judgeExisting,
   shortList,
   type Check,
-} from "../check";
-import { valueOr } from "../../read/observed";
+} from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
 import {
   cutoverIsUnderWay,
   isDataMigrated,
   replicasAreUnderWay,
   replicasWereAdded,
   hasLanded,
-} from "../../derived/progress";
-import { amount } from "../../../text/text";
-import { bao, docsPath, setConfig } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { Remedy } from "../../../config/remedy";
-import type { ClusterState } from "../../read/clusterState";
-import { applyValues, runStage } from "../shared/remedyParts";
-import { VALUES } from "../../../chart/values";
+} from "../../derived/progress.ts";
+import { amount } from "../../../text/text.ts";
+import { bao, docsPath, setConfig } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { Remedy } from "../../../config/remedy.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { applyValues, runStage } from "../shared/remedyParts.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 /**
  * Checks the health of the Raft cluster once it exists, and the settings that affect adding and restarting

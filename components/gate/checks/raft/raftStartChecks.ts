@@ -1,6 +1,6 @@
 import type { PeerCertificate } from "node:tls";
-import { identityError } from "../../../cluster/certificateNames";
-import type { MountView } from "../../../cluster/readWorkload";
+import { identityError } from "../../../cluster/certificateNames.ts";
+import type { MountView } from "../../../cluster/readWorkload.ts";
 import {
   fail,
   failIfAny,
@@ -12,22 +12,22 @@ import {
   unclear,
   unread,
   type Check,
-} from "../check";
-import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../derived/progress";
-import { shortages } from "../../../cluster/quota";
-import type { ClusterState } from "../../read/clusterState";
-import type { RaftLacks } from "../../read/server/readServerConfig";
-import { isStandalone } from "../../derived/raftSource";
-import { amount } from "../../../text/text";
-import { setConfig } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shared/remedyParts";
-import { wholeSecurityContext } from "../shared/valuesRemedy";
-import { activeService, headlessService } from "../../../chart/objects";
-import { keepRest, VALUES } from "../../../chart/values";
-import { isServerExposed } from "../../derived/exposedServer";
+} from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../derived/progress.ts";
+import { shortages } from "../../../cluster/quota.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import type { RaftLacks } from "../../read/server/readServerConfig.ts";
+import { isStandalone } from "../../derived/raftSource.ts";
+import { amount } from "../../../text/text.ts";
+import { setConfig } from "../../../config/commands.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shared/remedyParts.ts";
+import { wholeSecurityContext } from "../shared/valuesRemedy.ts";
+import { activeService, headlessService } from "../../../chart/objects.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
+import { isServerExposed } from "../../derived/exposedServer.ts";
 
 /**
  * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem

@@ -1,9 +1,9 @@
-import { TO_FILE_STORAGE } from "../../../config/rollbackMode";
-import { NEXT_POD_CHECK } from "../../../run/stepInput";
-import { NEXT_POD_REMEDY } from "../../../server/nextPod";
-import { valueOr } from "../../read/observed";
-import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
-import { isDataMigrated, isDown, isPastStage, migrationHasBegun } from "../../derived/progress";
+import { TO_FILE_STORAGE } from "../../../config/rollbackMode.ts";
+import { NEXT_POD_CHECK } from "../../../run/stepInput.ts";
+import { NEXT_POD_REMEDY } from "../../../server/nextPod.ts";
+import { valueOr } from "../../read/observed.ts";
+import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites.ts";
+import { isDataMigrated, isDown, isPastStage, migrationHasBegun } from "../../derived/progress.ts";
 import {
   fail,
   failIfAny,
@@ -14,16 +14,16 @@ import {
   unclear,
   type Check,
   type Judgement,
-} from "../check";
-import { amount, clean } from "../../../text/text";
-import { docsPath, pulumi } from "../../../config/commands";
-import { applyValues, stayWithOneNode } from "../shared/remedyParts";
-import { ACTIVE_LABEL, activeService, standbyService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
-import { waive } from "../../waivers";
-import { isServerExposed } from "../../derived/exposedServer";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
+} from "../check.ts";
+import { amount, clean } from "../../../text/text.ts";
+import { docsPath, pulumi } from "../../../config/commands.ts";
+import { applyValues, stayWithOneNode } from "../shared/remedyParts.ts";
+import { ACTIVE_LABEL, activeService, standbyService } from "../../../chart/objects.ts";
+import { VALUES } from "../../../chart/values.ts";
+import { waive } from "../../waivers.ts";
+import { isServerExposed } from "../../derived/exposedServer.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
 
 const ADDED_CHECK = "added-load-balancers";
 

@@ -1,15 +1,15 @@
 // Decides from the network policies alone whether a server may reach the API server and DNS.
-import type { Destination } from "../../../cluster/apiServerEgress";
-import { at, listAt, textsAt } from "../../../cluster/fields";
+import type { Destination } from "../../../cluster/apiServerEgress.ts";
+import { at, listAt, textsAt } from "../../../cluster/fields.ts";
 import {
   allowRules,
   endpointMatches,
   isolates,
   type PodIdentity,
   type Policy,
-} from "../../../cluster/networkPolicies";
-import { RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
-import { covers, hasAnyPeer, peerMatches, portsOf } from "../../read/raft/readPolicies";
+} from "../../../cluster/networkPolicies.ts";
+import { RAFT_PORTS } from "../../../cluster/raftPolicyObjects.ts";
+import { covers, hasAnyPeer, peerMatches, portsOf } from "../../read/raft/readPolicies.ts";
 
 /** The answer is "perhaps" if it depends on addresses, on the names of ports, or on the CNI. */
 export type Allowed = "yes" | "perhaps" | "no";

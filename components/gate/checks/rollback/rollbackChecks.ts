@@ -1,6 +1,6 @@
-import { isEntryOf } from "../../../cluster/journal";
-import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode";
-import { missingVotePaths } from "../../../openbao/raftVotes";
+import { isEntryOf } from "../../../cluster/journal.ts";
+import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode.ts";
+import { missingVotePaths } from "../../../openbao/raftVotes.ts";
 import {
   formatAge,
   firstHasEveryWrite,
@@ -9,7 +9,7 @@ import {
   methodRefusal,
   rollbackState,
   type RollbackState,
-} from "../../../run/rollbackState";
+} from "../../../run/rollbackState.ts";
 import {
   fail,
   notApplicable,
@@ -20,27 +20,27 @@ import {
   unclear,
   type Check,
   type Judgement,
-} from "../check";
-import { valueOr } from "../../read/observed";
-import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../derived/progress";
-import type { ReleaseView } from "../../read/readRelease";
-import type { ClusterState } from "../../read/clusterState";
-import { valuesTag } from "../server/versionChecks";
-import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
-import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
-import { writePolicy } from "../shared/remedyParts";
-import { CLAIM_IN_DELETION } from "../../../server/successor/references";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { keyPlaceNoun } from "../../../openbao/keys/keySource";
-import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
-import { newestProof } from "../../../openbao/keys/unsealMethod";
-import { isFirstClaimReplaced } from "../../derived/replacedVolume";
-import { WAY_BACK_CHECK } from "../../../run/stepInput";
-import { waive } from "../../waivers";
-import { activePod } from "../../read/server/readServers";
-import { versionNumbers } from "../../../text/version";
-import { VALUES } from "../../../chart/values";
-import type { MigrationConfig } from "../../../config/configSchema";
+} from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../derived/progress.ts";
+import type { ReleaseView } from "../../read/readRelease.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valuesTag } from "../server/versionChecks.ts";
+import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies.ts";
+import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands.ts";
+import { writePolicy } from "../shared/remedyParts.ts";
+import { CLAIM_IN_DELETION } from "../../../server/successor/references.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { keyPlaceNoun } from "../../../openbao/keys/keySource.ts";
+import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks.ts";
+import { newestProof } from "../../../openbao/keys/unsealMethod.ts";
+import { isFirstClaimReplaced } from "../../derived/replacedVolume.ts";
+import { WAY_BACK_CHECK } from "../../../run/stepInput.ts";
+import { waive } from "../../waivers.ts";
+import { activePod } from "../../read/server/readServers.ts";
+import { versionNumbers } from "../../../text/version.ts";
+import { VALUES } from "../../../chart/values.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",

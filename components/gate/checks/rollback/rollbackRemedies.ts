@@ -1,18 +1,18 @@
 // Remedies for an interrupted rollback. None of them switches a rollback that keeps writes to a mode that
 // discards them.
-import { textsAt } from "../../../cluster/fields";
-import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../../cluster/journal";
-import { kubectl, rollback } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import type { RollbackMode } from "../../../config/rollbackMode";
-import { phaseOf } from "../../../run/phase";
-import { rollbackState, currentRollbackMode } from "../../../run/rollbackState";
-import { isDataMigrated } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { startsOn, unsealServer } from "../shared/remedyParts";
-import { isFollowerStep } from "../../../cluster/stepIds";
+import { textsAt } from "../../../cluster/fields.ts";
+import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../../cluster/journal.ts";
+import { kubectl, rollback } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import type { RollbackMode } from "../../../config/rollbackMode.ts";
+import { phaseOf } from "../../../run/phase.ts";
+import { rollbackState, currentRollbackMode } from "../../../run/rollbackState.ts";
+import { isDataMigrated } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { startsOn, unsealServer } from "../shared/remedyParts.ts";
+import { isFollowerStep } from "../../../cluster/stepIds.ts";
 
 const FINISH: Readonly<Record<RollbackMode, string>> = {
   "keep-writes": "Finish the rollback. It returns to file storage and keeps every write:",

@@ -1,19 +1,19 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { lastDone } from "../../../cluster/journal";
-import { docsPath } from "../../../config/commands";
-import { reaches, type MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths";
-import { recordedNodeCount } from "../../../run/growth";
-import { OWN_FILES_CHECK } from "../../../run/stepInput";
-import { absentMaker } from "../../../server/fileMakers";
-import { missingFileRemedy, valuesForFiles } from "../../../server/missingFileRemedy";
-import type { ClusterState } from "../../read/clusterState";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
-import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage } from "../../derived/progress";
-import { applyValues, restartServer, stayWithOneNode } from "../shared/remedyParts";
-import { keepRest, VALUES } from "../../../chart/values";
+import { lastDone } from "../../../cluster/journal.ts";
+import { docsPath } from "../../../config/commands.ts";
+import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths.ts";
+import { recordedNodeCount } from "../../../run/growth.ts";
+import { OWN_FILES_CHECK } from "../../../run/stepInput.ts";
+import { absentMaker } from "../../../server/fileMakers.ts";
+import { missingFileRemedy, valuesForFiles } from "../../../server/missingFileRemedy.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage } from "../../derived/progress.ts";
+import { applyValues, restartServer, stayWithOneNode } from "../shared/remedyParts.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
 
 const PROVIDE_FILES = [
   `Put certificates, keys and credentials into a Secret in ${VALUES.extraVolumes}, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (${VALUES.extraInitContainers}). If a path changes, also change it in the server config.`,

@@ -1,11 +1,11 @@
-import { docsPath } from "../../../config/commands";
-import { DIFFERENCES_PAGE } from "../../../openbao/differences/differences";
-import { REVIEWER_TOKEN_CHECK } from "../../../run/stepInput";
-import { describePodTokens, removePodTokens } from "../../../server/reviewerTokens";
-import { hasLeftOldStore } from "../../derived/progress";
-import { valueOr } from "../../read/observed";
-import { waive } from "../../waivers";
-import { fail, notApplicable, pass, type Check } from "../check";
+import { docsPath } from "../../../config/commands.ts";
+import { DIFFERENCES_PAGE } from "../../../openbao/differences/differences.ts";
+import { REVIEWER_TOKEN_CHECK } from "../../../run/stepInput.ts";
+import { describePodTokens, removePodTokens } from "../../../server/reviewerTokens.ts";
+import { hasLeftOldStore } from "../../derived/progress.ts";
+import { valueOr } from "../../read/observed.ts";
+import { waive } from "../../waivers.ts";
+import { fail, notApplicable, pass, type Check } from "../check.ts";
 
 /** Checks that applications can still log in once the server's pod has been replaced. */
 export const loginChecks: readonly Check[] = [

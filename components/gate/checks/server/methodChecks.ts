@@ -1,8 +1,8 @@
-import { CLAIM_NAME } from "../../../openbao/initClaim";
-import { JOURNAL_NAME, isEntryOf, lastDone } from "../../../cluster/journal";
-import { peerOf } from "../../../openbao/openBaoStatus";
-import { AUTO_JOIN, leadsToFirst, podHost } from "../../../openbao/config/retryJoin";
-import { copyName } from "../../../steps/backup/reseedTemplates";
+import { CLAIM_NAME } from "../../../openbao/initClaim.ts";
+import { JOURNAL_NAME, isEntryOf, lastDone } from "../../../cluster/journal.ts";
+import { peerOf } from "../../../openbao/openBaoStatus.ts";
+import { AUTO_JOIN, leadsToFirst, podHost } from "../../../openbao/config/retryJoin.ts";
+import { copyName } from "../../../steps/backup/reseedTemplates.ts";
 import {
   fail,
   failIfAny,
@@ -13,21 +13,21 @@ import {
   shortList,
   unclear,
   type Check,
-} from "../check";
-import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress";
-import { getsClusterValues, idToSave } from "../../derived/raftSource";
-import type { ClusterState } from "../../read/clusterState";
-import { dependsOnPod } from "../../../openbao/config/raftStorage";
-import { withServer } from "../shared/withServer";
-import { amount } from "../../../text/text";
-import { docsPath, kubectl, setConfig } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { askToSet, type RemedyPart } from "../../../config/remedy";
-import { applyValues, restartServer, runStage } from "../shared/remedyParts";
-import { phaseOf } from "../../../run/phase";
-import { headlessService } from "../../../chart/objects";
-import { keepRest, VALUES } from "../../../chart/values";
+} from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress.ts";
+import { getsClusterValues, idToSave } from "../../derived/raftSource.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { dependsOnPod } from "../../../openbao/config/raftStorage.ts";
+import { withServer } from "../shared/withServer.ts";
+import { amount } from "../../../text/text.ts";
+import { docsPath, kubectl, setConfig } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { askToSet, type RemedyPart } from "../../../config/remedy.ts";
+import { applyValues, restartServer, runStage } from "../shared/remedyParts.ts";
+import { phaseOf } from "../../../run/phase.ts";
+import { headlessService } from "../../../chart/objects.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
 
 const HOUR_MS = 3_600_000;
 const WRITES_JOINS = "this program writes retry_join itself";

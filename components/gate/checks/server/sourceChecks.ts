@@ -1,6 +1,6 @@
-import { docsPath, kubectl, own, setConfig } from "../../../config/commands";
-import { reaches } from "../../../config/configSchema";
-import { ALREADY_MIGRATED } from "../../../run/rollbackState";
+import { docsPath, kubectl, own, setConfig } from "../../../config/commands.ts";
+import { reaches } from "../../../config/configSchema.ts";
+import { ALREADY_MIGRATED } from "../../../run/rollbackState.ts";
 import {
   fail,
   failIfAny,
@@ -11,14 +11,14 @@ import {
   unclear,
   type Check,
   shortList,
-} from "../check";
-import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
-import { unsealMethodIn } from "../../derived/seal";
-import { diagnosePod } from "../../diagnosis/podDiagnosis";
-import { CHECK_RAFT_CONTENT } from "../shared/remedyParts";
-import { revertChange } from "../../diagnosis/revertChange";
-import { SOURCE_CHECK, whyHealthIsNotNeeded } from "../../diagnosis/stopsRun";
-import { valueOr } from "../../read/observed";
+} from "../check.ts";
+import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis.ts";
+import { unsealMethodIn } from "../../derived/seal.ts";
+import { diagnosePod } from "../../diagnosis/podDiagnosis.ts";
+import { CHECK_RAFT_CONTENT } from "../shared/remedyParts.ts";
+import { revertChange } from "../../diagnosis/revertChange.ts";
+import { SOURCE_CHECK, whyHealthIsNotNeeded } from "../../diagnosis/stopsRun.ts";
+import { valueOr } from "../../read/observed.ts";
 import {
   cutoverIsUnderWay,
   hasValuesAheadOfStop,
@@ -27,12 +27,12 @@ import {
   sealIsChanging,
   standbysAreRestarting,
   server0,
-} from "../../derived/progress";
-import { getsClusterValues } from "../../derived/raftSource";
-import { withServer } from "../shared/withServer";
-import { sourceKind } from "../../../openbao/sources";
-import { amount } from "../../../text/text";
-import { pathOf, VALUES } from "../../../chart/values";
+} from "../../derived/progress.ts";
+import { getsClusterValues } from "../../derived/raftSource.ts";
+import { withServer } from "../shared/withServer.ts";
+import { sourceKind } from "../../../openbao/sources.ts";
+import { amount } from "../../../text/text.ts";
+import { pathOf, VALUES } from "../../../chart/values.ts";
 
 const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals the servers itself";
 

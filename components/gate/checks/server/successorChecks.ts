@@ -1,14 +1,14 @@
-import { isEntryOf } from "../../../cluster/journal";
-import { docsPath } from "../../../config/commands";
-import { reaches, type MigrationConfig } from "../../../config/configSchema";
-import { TO_FILE_STORAGE } from "../../../config/rollbackMode";
-import { NEXT_START_CHECK } from "../../../run/stepInput";
-import { summarize } from "../../../server/successor/findings";
-import { endsOutage, isDataMigrated, isPastStage } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { activePod } from "../../read/server/readServers";
-import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
+import { isEntryOf } from "../../../cluster/journal.ts";
+import { docsPath } from "../../../config/commands.ts";
+import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
+import { TO_FILE_STORAGE } from "../../../config/rollbackMode.ts";
+import { NEXT_START_CHECK } from "../../../run/stepInput.ts";
+import { summarize } from "../../../server/successor/findings.ts";
+import { endsOutage, isDataMigrated, isPastStage } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { activePod } from "../../read/server/readServers.ts";
+import { fail, judgeObserved, notApplicable, pass, type Check } from "../check.ts";
 
 /** Reports in the preview what the proof before each stop (server/successor/prove.ts) would refuse. */
 export const successorChecks: readonly Check[] = [

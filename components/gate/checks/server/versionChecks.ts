@@ -7,27 +7,27 @@ import {
   unclear,
   type Check,
   type Judgement,
-} from "../check";
-import { tagOf, versionIn } from "../../../openbao/imageTag";
-import type { SealStatus } from "../../../openbao/openBaoStatus";
-import { sourceKind, takenVersions, versionFit } from "../../../openbao/sources";
-import { valueOr } from "../../read/observed";
+} from "../check.ts";
+import { tagOf, versionIn } from "../../../openbao/imageTag.ts";
+import type { SealStatus } from "../../../openbao/openBaoStatus.ts";
+import { sourceKind, takenVersions, versionFit } from "../../../openbao/sources.ts";
+import { valueOr } from "../../read/observed.ts";
 import {
   cutoverIsUnderWay,
   hasValuesAheadOfStop,
   selectsRaft,
   isDataMigrated,
   server0,
-} from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { isStandalone } from "../../derived/raftSource";
-import { withServer } from "../shared/withServer";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { removeConfig } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
-import { applyValues, restartServer } from "../shared/remedyParts";
-import { isExact, plainVersion, versionNumbers } from "../../../text/version";
-import { VALUES } from "../../../chart/values";
+} from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { isStandalone } from "../../derived/raftSource.ts";
+import { withServer } from "../shared/withServer.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { removeConfig } from "../../../config/commands.ts";
+import { askToSet } from "../../../config/remedy.ts";
+import { applyValues, restartServer } from "../shared/remedyParts.ts";
+import { isExact, plainVersion, versionNumbers } from "../../../text/version.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 const REFUSED = "check source-supported refuses this server";
 /** OpenBao 2.7 has removed file storage, seals and plugins, so that upgrade belongs after the migration. */

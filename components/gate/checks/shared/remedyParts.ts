@@ -1,18 +1,18 @@
 // Parts that the remedies of several checks share.
-import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../../config/commands";
-import { reaches, type MigrationConfig, type Stage } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { pod0, server0 } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys";
-import { TRANSIT_CACHE_CHECK } from "../../../run/stepInput";
-import { waive } from "../../waivers";
-import { tagOf } from "../../../openbao/imageTag";
-import { hasFileStorage } from "../../../openbao/lacksFileStorage";
-import { isTagOlder } from "../../diagnosis/storeVersion";
-import { unsealCommand } from "../../diagnosis/remedies";
+import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../../config/commands.ts";
+import { reaches, type MigrationConfig, type Stage } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { pod0, server0 } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys.ts";
+import { TRANSIT_CACHE_CHECK } from "../../../run/stepInput.ts";
+import { waive } from "../../waivers.ts";
+import { tagOf } from "../../../openbao/imageTag.ts";
+import { hasFileStorage } from "../../../openbao/lacksFileStorage.ts";
+import { isTagOlder } from "../../diagnosis/storeVersion.ts";
+import { unsealCommand } from "../../diagnosis/remedies.ts";
 
 /** Returns the sentence that tells the user how to apply changed Helm values with their delivery tool. */
 export function applyValues(config: MigrationConfig): string {

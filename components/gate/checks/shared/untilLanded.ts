@@ -1,9 +1,9 @@
-import { setConfig } from "../../../config/commands";
-import { reaches, type MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { hasLanded, isPastStage } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import type { Check } from "../check";
+import { setConfig } from "../../../config/commands.ts";
+import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { hasLanded, isPastStage } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import type { Check } from "../check.ts";
 
 /**
  * Wraps a check of a protection that has to work for all servers before stage land. It only warns if the user may not

@@ -1,14 +1,14 @@
 // The parts of a remedy that changes Helm values. Such a remedy must change only what it names, but Helm merges
 // only maps, and the chart drops a default security context as soon as one of its fields is set.
-import type { MigrationConfig } from "../../../config/configSchema";
-import { snippetOf, type RemedyPart } from "../../../config/remedy";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { ownValues } from "../../../release/release";
-import { merged } from "../../../release/values/mergeValues";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { helmValues, VALUES } from "../../../chart/values";
-import { toYaml } from "../../../text/toYaml";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { snippetOf, type RemedyPart } from "../../../config/remedy.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { ownValues } from "../../../release/release.ts";
+import { merged } from "../../../release/values/mergeValues.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { helmValues, VALUES } from "../../../chart/values.ts";
+import { toYaml } from "../../../text/toYaml.ts";
 
 /** YAML by the dotted path of a Helm value: either the rest of the key's line, or the lines below the key. */
 export type ValuesYaml = Readonly<Record<string, string | readonly string[]>>;

@@ -1,6 +1,6 @@
-import { usesDelivery, type Delivery } from "../../../config/deliveryConfig";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { notApplicable, type Check } from "../check";
+import { usesDelivery, type Delivery } from "../../../config/deliveryConfig.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { notApplicable, type Check } from "../check.ts";
 
 /** Wraps a check that exists for one delivery, so that it is reported as not applicable with any other. */
 export function withDelivery(delivery: Delivery, judge: Check["judge"]): Check["judge"] {

@@ -1,8 +1,8 @@
-import { isEntryOf } from "../../../cluster/journal";
-import { reaches } from "../../../config/configSchema";
-import { notApplicable, type Check } from "../check";
-import { valueOr } from "../../read/observed";
-import { isDown, hasLeftOldStore, isPastStage } from "../../derived/progress";
+import { isEntryOf } from "../../../cluster/journal.ts";
+import { reaches } from "../../../config/configSchema.ts";
+import { notApplicable, type Check } from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { isDown, hasLeftOldStore, isPastStage } from "../../derived/progress.ts";
 
 /**
  * Wraps a check of something that the followers need. The check runs from the first preview on, so that the

@@ -1,7 +1,7 @@
-import { unread, type Judgement } from "../check";
-import { server0 } from "../../derived/progress";
-import type { NodeStatus } from "../../read/server/readOpenBao";
-import type { ClusterState } from "../../read/clusterState";
+import { unread, type Judgement } from "../check.ts";
+import { server0 } from "../../derived/progress.ts";
+import type { NodeStatus } from "../../read/server/readOpenBao.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
 
 /**
  * Calls `judge` with the seal status of the first server. If that server did not answer, returns an unknown

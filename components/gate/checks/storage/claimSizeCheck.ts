@@ -1,18 +1,18 @@
-import { bytesOf } from "../../../cluster/fields";
-import type { ClaimTemplateView } from "../../../cluster/readWorkload";
-import { docsPath, kubectl } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { Remedy, RemedyPart } from "../../../config/remedy";
-import { hasLanded } from "../../derived/progress";
-import { beginsCutover, isBeforeCutover } from "../../derived/runBegins";
-import { waive } from "../../waivers";
-import { valueOr } from "../../read/observed";
-import type { ClaimView } from "../../read/storage/readStorage";
-import { serverValues } from "../shared/valuesRemedy";
-import { withFollowersDue } from "../shared/withFollowersDue";
-import { fail, notApplicable, type Check } from "../check";
-import { applyValues } from "../shared/remedyParts";
-import { storageValue } from "../../../chart/values";
+import { bytesOf } from "../../../cluster/fields.ts";
+import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
+import { docsPath, kubectl } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { Remedy, RemedyPart } from "../../../config/remedy.ts";
+import { hasLanded } from "../../derived/progress.ts";
+import { beginsCutover, isBeforeCutover } from "../../derived/runBegins.ts";
+import { waive } from "../../waivers.ts";
+import { valueOr } from "../../read/observed.ts";
+import type { ClaimView } from "../../read/storage/readStorage.ts";
+import { serverValues } from "../shared/valuesRemedy.ts";
+import { withFollowersDue } from "../shared/withFollowersDue.ts";
+import { fail, notApplicable, type Check } from "../check.ts";
+import { applyValues } from "../shared/remedyParts.ts";
+import { storageValue } from "../../../chart/values.ts";
 
 /** Several provisioners round a small request up to this capacity, and do the same for the followers. */
 const ROUNDED_UP_BYTES = 10 * 1024 ** 3;

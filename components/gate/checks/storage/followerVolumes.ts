@@ -1,7 +1,7 @@
-import { fittingNodes, isSelected } from "../../../cluster/nodeFit";
-import type { ClaimTemplateView, NodeView, StatefulSetView } from "../../../cluster/readWorkload";
-import type { FreeVolume } from "../../read/storage/readStorage";
-import { bytesOf } from "../../../cluster/fields";
+import { fittingNodes, isSelected } from "../../../cluster/nodeFit.ts";
+import type { ClaimTemplateView, NodeView, StatefulSetView } from "../../../cluster/readWorkload.ts";
+import type { FreeVolume } from "../../read/storage/readStorage.ts";
+import { bytesOf } from "../../../cluster/fields.ts";
 
 /** A PersistentVolumeClaim that a follower will need, and for which no provisioner creates a volume. */
 export interface WantedClaim {

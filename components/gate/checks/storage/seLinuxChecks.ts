@@ -1,16 +1,16 @@
-import { fail, notApplicable, pass, judgeExisting, shortList, type Check, type Judgement } from "../check";
-import { valueOr } from "../../read/observed";
-import { waive } from "../../waivers";
-import { applyValues, restartServer } from "../shared/remedyParts";
-import { wholeSecurityContext } from "../shared/valuesRemedy";
-import { fittingNodes } from "../../../cluster/nodeFit";
-import { seLinuxLevelOf } from "../../../cluster/readWorkload";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { pod0 } from "../../derived/progress";
-import { isBeforeCutover } from "../../derived/runBegins";
-import type { ClusterState } from "../../read/clusterState";
-import { VALUES } from "../../../chart/values";
+import { fail, notApplicable, pass, judgeExisting, shortList, type Check, type Judgement } from "../check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { waive } from "../../waivers.ts";
+import { applyValues, restartServer } from "../shared/remedyParts.ts";
+import { wholeSecurityContext } from "../shared/valuesRemedy.ts";
+import { fittingNodes } from "../../../cluster/nodeFit.ts";
+import { seLinuxLevelOf } from "../../../cluster/readWorkload.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { pod0 } from "../../derived/progress.ts";
+import { isBeforeCutover } from "../../derived/runBegins.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 /**
  * Matches operating systems on which SELinux may be enforcing. OpenShift's are excluded, because it gives all pods of

@@ -1,13 +1,13 @@
-import { removeConfig, setConfig } from "../../../config/commands";
-import { valueOr } from "../../read/observed";
-import { MOVER } from "../../read/storage/readDataVolume";
-import { hasValuesAheadOfStop, isPastOldServer, server0, willStopServer } from "../../derived/progress";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
-import { haSteps, storeSteps } from "./storeRemedies";
-import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
-import { isStandalone } from "../../derived/raftSource";
-import { isAtLeast } from "../../../text/version";
-import { VALUES } from "../../../chart/values";
+import { removeConfig, setConfig } from "../../../config/commands.ts";
+import { valueOr } from "../../read/observed.ts";
+import { MOVER } from "../../read/storage/readDataVolume.ts";
+import { hasValuesAheadOfStop, isPastOldServer, server0, willStopServer } from "../../derived/progress.ts";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check.ts";
+import { haSteps, storeSteps } from "./storeRemedies.ts";
+import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts.ts";
+import { isStandalone } from "../../derived/raftSource.ts";
+import { isAtLeast } from "../../../text/version.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 const BEGUN = "the cutover has stopped the old server";
 

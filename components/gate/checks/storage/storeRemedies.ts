@@ -1,16 +1,16 @@
 // Builds the instructions that move a store to where the migration needs it. They use the real names, so that
 // the user can follow them as printed.
 import { posix } from "node:path";
-import { MOVER, type StorePlace } from "../../read/storage/readDataVolume";
-import type { RaftLacks } from "../../read/server/readServerConfig";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import type { ClusterState } from "../../read/clusterState";
-import { bao, kubectl } from "../../../config/commands";
-import { applyValues, restartServer, unsealServer } from "../shared/remedyParts";
-import { serverValues, type ValuesYaml } from "../shared/valuesRemedy";
-import { DISABLE_STANDBY_READS_LINE } from "../../../openbao/config/standbyReads";
-import { keepRest, VALUES } from "../../../chart/values";
+import { MOVER, type StorePlace } from "../../read/storage/readDataVolume.ts";
+import type { RaftLacks } from "../../read/server/readServerConfig.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { bao, kubectl } from "../../../config/commands.ts";
+import { applyValues, restartServer, unsealServer } from "../shared/remedyParts.ts";
+import { serverValues, type ValuesYaml } from "../shared/valuesRemedy.ts";
+import { DISABLE_STANDBY_READS_LINE } from "../../../openbao/config/standbyReads.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
 
 /**
  * Returns numbered instructions for moving the store from its current location to the top of the chart's data

@@ -1,4 +1,4 @@
-import { amount } from "../../../text/text";
+import { amount } from "../../../text/text.ts";
 import {
   fail,
   failIfAny,
@@ -10,35 +10,35 @@ import {
   unclear,
   unread,
   type Check,
-} from "../check";
-import { peerOf } from "../../../openbao/openBaoStatus";
-import { valueOr } from "../../read/observed";
-import { reaches } from "../../../config/configSchema";
+} from "../check.ts";
+import { peerOf } from "../../../openbao/openBaoStatus.ts";
+import { valueOr } from "../../read/observed.ts";
+import { reaches } from "../../../config/configSchema.ts";
 import {
   cutoverIsUnderWay,
   endsOutage,
   isDataMigrated,
   hasLanded,
   hasLeftOldStore,
-} from "../../derived/progress";
-import { rollbackState } from "../../../run/rollbackState";
-import { hasRun, isSetAside } from "../../../run/setAside";
-import type { ClaimTemplateView } from "../../../cluster/readWorkload";
-import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes";
-import { classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../../read/storage/readStorage";
-import type { ClusterState } from "../../read/clusterState";
-import { withFollowersDue } from "../shared/withFollowersDue";
-import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies";
-import { docsPath, kubectl } from "../../../config/commands";
-import { applyValues, stayWithOneNode } from "../shared/remedyParts";
-import { CLAIM_IN_DELETION } from "../../../server/successor/references";
-import type { Remedy } from "../../../config/remedy";
-import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
-import { bytesOf } from "../../../cluster/fields";
-import { serverValues } from "../shared/valuesRemedy";
-import { claimSizeCheck } from "./claimSizeCheck";
-import { headlessService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
+} from "../../derived/progress.ts";
+import { rollbackState } from "../../../run/rollbackState.ts";
+import { hasRun, isSetAside } from "../../../run/setAside.ts";
+import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
+import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes.ts";
+import { classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../../read/storage/readStorage.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { withFollowersDue } from "../shared/withFollowersDue.ts";
+import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies.ts";
+import { docsPath, kubectl } from "../../../config/commands.ts";
+import { applyValues, stayWithOneNode } from "../shared/remedyParts.ts";
+import { CLAIM_IN_DELETION } from "../../../server/successor/references.ts";
+import type { Remedy } from "../../../config/remedy.ts";
+import type { OpenEbsVolume } from "../../read/storage/readOpenEbs.ts";
+import { bytesOf } from "../../../cluster/fields.ts";
+import { serverValues } from "../shared/valuesRemedy.ts";
+import { claimSizeCheck } from "./claimSizeCheck.ts";
+import { headlessService } from "../../../chart/objects.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 const GIB = 1024 ** 3;
 /**

@@ -1,15 +1,15 @@
-import type { MigrationConfig } from "../../../config/configSchema";
-import { docsPath } from "../../../config/commands";
-import type { RemedyPart } from "../../../config/remedy";
-import { hasLanded, willStopServer } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import type { VolumeUsersView } from "../../read/volumeUsers/readVolumeUsers";
-import { SNAPSHOTS_PAGE, volumeFindings, type VolumeFinding } from "../../read/volumeUsers/volumeFindings";
-import type { VolumeUser } from "../../read/volumeUsers/volumeUser";
-import { waive } from "../../waivers";
-import { fail, judgeObserved, pass, shortList, unread, type Check, type Judgement } from "../check";
-import { afterVerify, untilLanded } from "../shared/untilLanded";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { docsPath } from "../../../config/commands.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { hasLanded, willStopServer } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import type { VolumeUsersView } from "../../read/volumeUsers/readVolumeUsers.ts";
+import { SNAPSHOTS_PAGE, volumeFindings, type VolumeFinding } from "../../read/volumeUsers/volumeFindings.ts";
+import type { VolumeUser } from "../../read/volumeUsers/volumeUser.ts";
+import { waive } from "../../waivers.ts";
+import { fail, judgeObserved, pass, shortList, unread, type Check, type Judgement } from "../check.ts";
+import { afterVerify, untilLanded } from "../shared/untilLanded.ts";
 
 export const VOLUME_USERS_CHECK = "volume-users";
 

@@ -1,15 +1,15 @@
-import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
-import { docsPath, kubectl, type Command } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { beginsCutover, beginsLanding } from "../../derived/runBegins";
-import { waive } from "../../waivers";
-import { followersHaveJoined, migrationHasBegun, isPastStage } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import { isolates } from "../../../cluster/networkPolicies";
-import type { UnsealerView } from "../../read/workloads/readUnsealers";
-import { unsealsItself } from "../../derived/unsealers";
+import { POLICY_NAME } from "../../../cluster/raftPolicyObjects.ts";
+import { docsPath, kubectl, type Command } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { beginsCutover, beginsLanding } from "../../derived/runBegins.ts";
+import { waive } from "../../waivers.ts";
+import { followersHaveJoined, migrationHasBegun, isPastStage } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import { isolates } from "../../../cluster/networkPolicies.ts";
+import type { UnsealerView } from "../../read/workloads/readUnsealers.ts";
+import { unsealsItself } from "../../derived/unsealers.ts";
 import {
   fail,
   failIfAny,
@@ -21,9 +21,9 @@ import {
   unread,
   type Check,
   type Judgement,
-} from "../check";
-import { podAddress, unsealerRemedy } from "./unsealerRemedy";
-import { policiesOf } from "../../derived/raftPorts";
+} from "../check.ts";
+import { podAddress, unsealerRemedy } from "./unsealerRemedy.ts";
+import { policiesOf } from "../../derived/raftPorts.ts";
 
 const INITIALISERS_CHECK = "initialisers";
 

@@ -1,14 +1,14 @@
 // Tells the user how an unsealer has to address the servers.
-import { bao, commandLine, docsPath } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { RemedyPart } from "../../../config/remedy";
-import { ANY_PLACE } from "../../findingLines";
-import { migrationHasBegun, isPastStage } from "../../derived/progress";
-import type { ClusterState } from "../../read/clusterState";
-import { valueOr } from "../../read/observed";
-import type { UnsealerView } from "../../read/workloads/readUnsealers";
-import { neededServices } from "../../derived/unsealers";
-import { headlessService } from "../../../chart/objects";
+import { bao, commandLine, docsPath } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { RemedyPart } from "../../../config/remedy.ts";
+import { ANY_PLACE } from "../../findingLines.ts";
+import { migrationHasBegun, isPastStage } from "../../derived/progress.ts";
+import type { ClusterState } from "../../read/clusterState.ts";
+import { valueOr } from "../../read/observed.ts";
+import type { UnsealerView } from "../../read/workloads/readUnsealers.ts";
+import { neededServices } from "../../derived/unsealers.ts";
+import { headlessService } from "../../../chart/objects.ts";
 
 /** Returns the address of one server. It resolves while the server is sealed, and before the migration, too. */
 export function podAddress(ordinal: string, config: MigrationConfig, state?: ClusterState): string {

@@ -1,8 +1,8 @@
-import { notApplicable, judgeObserved, failIfAny, type Check } from "../check";
-import { hasLeftOldStore } from "../../derived/progress";
-import { valueOr } from "../../read/observed";
-import { kubectl } from "../../../config/commands";
-import { showQuotas } from "../shared/remedyParts";
+import { notApplicable, judgeObserved, failIfAny, type Check } from "../check.ts";
+import { hasLeftOldStore } from "../../derived/progress.ts";
+import { valueOr } from "../../read/observed.ts";
+import { kubectl } from "../../../config/commands.ts";
+import { showQuotas } from "../shared/remedyParts.ts";
 
 /** Checks for Jobs and quotas that could disturb the migration. */
 export const workloadChecks: readonly Check[] = [

@@ -1,10 +1,10 @@
-import { docsPath } from "../../../config/commands";
-import { partsOf } from "../../../config/remedy";
-import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause";
-import { PERMANENT_DIFF_ADVICE } from "../../../release/argocd/comparison";
-import { isPastStage } from "../../derived/progress";
-import type { ApplicationView, RunningApplication } from "./readApplication";
-import { withDelivery } from "../../checks/shared/withDelivery";
+import { docsPath } from "../../../config/commands.ts";
+import { partsOf } from "../../../config/remedy.ts";
+import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause.ts";
+import { PERMANENT_DIFF_ADVICE } from "../../../release/argocd/comparison.ts";
+import { isPastStage } from "../../derived/progress.ts";
+import type { ApplicationView, RunningApplication } from "./readApplication.ts";
+import { withDelivery } from "../../checks/shared/withDelivery.ts";
 import {
   fail,
   failIfAny,
@@ -13,8 +13,8 @@ import {
   pass,
   type Check,
   type Judgement,
-} from "../../checks/check";
-import { UNLESS_SHARED } from "../../../release/deliveryAdvice";
+} from "../../checks/check.ts";
+import { UNLESS_SHARED } from "../../../release/deliveryAdvice.ts";
 
 /**
  * Checks that this program can pause the Argo CD Application, and apply values through it. They run from the first

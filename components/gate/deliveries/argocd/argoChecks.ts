@@ -1,10 +1,10 @@
-import { usesDelivery } from "../../../config/deliveryConfig";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { failIfAny, notApplicable, judgeObserved, type Check } from "../../checks/check";
-import { isPastStage } from "../../derived/progress";
-import { docsPath, kubectl } from "../../../config/commands";
-import { valueOr } from "../../read/observed";
-import { partsOf } from "../../../config/remedy";
+import { usesDelivery } from "../../../config/deliveryConfig.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { failIfAny, notApplicable, judgeObserved, type Check } from "../../checks/check.ts";
+import { isPastStage } from "../../derived/progress.ts";
+import { docsPath, kubectl } from "../../../config/commands.ts";
+import { valueOr } from "../../read/observed.ts";
+import { partsOf } from "../../../config/remedy.ts";
 
 /**
  * Checks for Argo CD Applications that could undo the cutover, whether Argo CD applies the chart itself or

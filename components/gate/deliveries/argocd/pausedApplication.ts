@@ -1,8 +1,8 @@
 // What the diagnosis says about an Argo CD Application that this program has paused.
-import type { StatusFacts } from "../../read/readStatusFacts";
-import { partsOf, type RemedyPart } from "../../../config/remedy";
-import { valueOr } from "../../read/observed";
-import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause";
+import type { StatusFacts } from "../../read/readStatusFacts.ts";
+import { partsOf, type RemedyPart } from "../../../config/remedy.ts";
+import { valueOr } from "../../read/observed.ts";
+import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause.ts";
 
 /** Returns how to undo a change while the Application is paused, when a revert in Git has no effect. */
 export function undoWhilePaused(facts: StatusFacts | undefined): readonly RemedyPart[] | undefined {

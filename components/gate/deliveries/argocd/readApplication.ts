@@ -1,30 +1,30 @@
-import { at } from "../../../cluster/fields";
-import type { KubeReader } from "../../../cluster/kubeClient";
+import { at } from "../../../cluster/fields.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
 import {
   applicationError,
   blockingWindows,
   overridingParameters,
-} from "../../../release/argocd/applicationProblems";
+} from "../../../release/argocd/applicationProblems.ts";
 import {
   applicationsOf,
   describeApplication,
   syncOwner,
   syncRestorer,
   type SyncOwner,
-} from "../../../release/argocd/argoApplications";
-import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause";
-import { readPin } from "../../../release/argocd/pinnedRelease";
-import { findServerApplication, sourcesOf } from "../../../release/argocd/serverApplication";
-import { pendingObjects } from "../../../release/argocd/comparison";
-import { usesDelivery } from "../../../config/deliveryConfig";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { deliveryOf } from "../../../release/deliveryOf";
-import type { ReleaseName } from "../../../release/release";
-import type { ChartSource } from "../../../release/upgradeAdvice";
-import { chartName } from "../../../release/values/wrapperChart";
-import { readReleaseJournal } from "../../../run/releaseJournal";
-import type { Obstacle } from "../../../run/step";
-import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation";
+} from "../../../release/argocd/argoApplications.ts";
+import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause.ts";
+import { readPin } from "../../../release/argocd/pinnedRelease.ts";
+import { findServerApplication, sourcesOf } from "../../../release/argocd/serverApplication.ts";
+import { pendingObjects } from "../../../release/argocd/comparison.ts";
+import { usesDelivery } from "../../../config/deliveryConfig.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import type { ReleaseName } from "../../../release/release.ts";
+import type { ChartSource } from "../../../release/upgradeAdvice.ts";
+import { chartName } from "../../../release/values/wrapperChart.ts";
+import { readReleaseJournal } from "../../../run/releaseJournal.ts";
+import type { Obstacle } from "../../../run/step.ts";
+import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation.ts";
 
 /** The Argo CD Application through which this program applies its Helm values. */
 export type ApplicationView = (PausedApplication | RunningApplication) & {

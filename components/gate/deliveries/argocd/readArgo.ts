@@ -1,9 +1,9 @@
-import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { listAt, nameOf, textAt } from "../../../cluster/fields";
-import { clean } from "../../../text/text";
-import { deliveryOf } from "../../../release/deliveryOf";
-import type { MigrationConfig } from "../../../config/configSchema";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import { clean } from "../../../text/text.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
 import {
   APPLICATIONS,
   applicationSetOf,
@@ -11,7 +11,7 @@ import {
   syncRestorer,
   type SyncOwner,
   hasAutoSync,
-} from "../../../release/argocd/argoApplications";
+} from "../../../release/argocd/argoApplications.ts";
 
 /** An Argo CD Application that has objects in OpenBao's namespace. */
 export interface ArgoView {

@@ -1,13 +1,13 @@
-import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../../checks/check";
-import { isDataMigrated, isPastStage } from "../../derived/progress";
-import type { ReleaseView } from "../../read/readRelease";
-import { kubectl } from "../../../config/commands";
-import { waive } from "../../waivers";
-import { helmReleaseOf } from "../../../release/release";
-import { withFlux } from "../../checks/shared/withDelivery";
-import { judgeDryRuns } from "../../checks/cluster/admissionChecks";
-import { valueOr } from "../../read/observed";
-import { exemptionRemedy } from "./pausePolicies";
+import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../../checks/check.ts";
+import { isDataMigrated, isPastStage } from "../../derived/progress.ts";
+import type { ReleaseView } from "../../read/readRelease.ts";
+import { kubectl } from "../../../config/commands.ts";
+import { waive } from "../../waivers.ts";
+import { helmReleaseOf } from "../../../release/release.ts";
+import { withFlux } from "../../checks/shared/withDelivery.ts";
+import { judgeDryRuns } from "../../checks/cluster/admissionChecks.ts";
+import { valueOr } from "../../read/observed.ts";
+import { exemptionRemedy } from "./pausePolicies.ts";
 
 /**
  * Checks for other tools that write the HelmRelease fields that this program changes. Most of these tools are

@@ -6,14 +6,14 @@ import {
   judgeObserved,
   judgeExisting,
   type Check,
-} from "../../checks/check";
-import { kubectl, removeConfig, docsPath } from "../../../config/commands";
-import { helmReleaseOf } from "../../../release/release";
-import { valueOr } from "../../read/observed";
-import { withFlux } from "../../checks/shared/withDelivery";
-import { APPLIER_LABELS } from "../../../release/flux/fluxOwner";
-import { OPERATOR_GROUP } from "../../../release/flux/resourceSet";
-import type { OwnerInChain } from "./readFlux";
+} from "../../checks/check.ts";
+import { kubectl, removeConfig, docsPath } from "../../../config/commands.ts";
+import { helmReleaseOf } from "../../../release/release.ts";
+import { valueOr } from "../../read/observed.ts";
+import { withFlux } from "../../checks/shared/withDelivery.ts";
+import { APPLIER_LABELS } from "../../../release/flux/fluxOwner.ts";
+import { OPERATOR_GROUP } from "../../../release/flux/resourceSet.ts";
+import type { OwnerInChain } from "./readFlux.ts";
 
 /** Checks for Flux objects and settings that could undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [

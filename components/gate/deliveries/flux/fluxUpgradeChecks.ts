@@ -8,14 +8,14 @@ import {
   shortList,
   unclear,
   type Check,
-} from "../../checks/check";
-import { LIST_NEEDS } from "../../../release/flux/fluxCommands";
-import { missingNeeds, unknownNeed } from "../../../release/flux/fluxNeeds";
-import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress";
-import { kubectl } from "../../../config/commands";
-import { restartServer } from "../../checks/shared/remedyParts";
-import { withFlux } from "../../checks/shared/withDelivery";
-import { keepRest, VALUES } from "../../../chart/values";
+} from "../../checks/check.ts";
+import { LIST_NEEDS } from "../../../release/flux/fluxCommands.ts";
+import { missingNeeds, unknownNeed } from "../../../release/flux/fluxNeeds.ts";
+import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress.ts";
+import { kubectl } from "../../../config/commands.ts";
+import { restartServer } from "../../checks/shared/remedyParts.ts";
+import { withFlux } from "../../checks/shared/withDelivery.ts";
+import { keepRest, VALUES } from "../../../chart/values.ts";
 
 /**
  * Checks that Flux will be able to upgrade the release to Raft. That upgrade happens after the server is

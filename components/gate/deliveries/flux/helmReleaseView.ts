@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
-import { containsCredential, singleServerConfig } from "../../../openbao/config/targetValues";
-import { installedName, installedBy, type InstalledName } from "../../../release/flux/installedName";
-import type { Release } from "../../../release/release";
-import { runningChart } from "../../../release/flux/fluxChart";
-import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
-import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts";
-import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields";
-import { referenceName } from "../../../release/flux/valuesFrom";
-import { clean } from "../../../text/text";
-import { OWNED_VALUES } from "../../../chart/modes";
-import { valueIn, VALUES } from "../../../chart/values";
+import { containsCredential, singleServerConfig } from "../../../openbao/config/targetValues.ts";
+import { installedName, installedBy, type InstalledName } from "../../../release/flux/installedName.ts";
+import type { Release } from "../../../release/release.ts";
+import { runningChart } from "../../../release/flux/fluxChart.ts";
+import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease.ts";
+import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts.ts";
+import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields.ts";
+import { referenceName } from "../../../release/flux/valuesFrom.ts";
+import { clean } from "../../../text/text.ts";
+import { OWNED_VALUES } from "../../../chart/modes.ts";
+import { valueIn, VALUES } from "../../../chart/values.ts";
 
 /** The facts about a release that only a Flux HelmRelease has. With another delivery, each has its default. */
 export interface HelmReleaseView {

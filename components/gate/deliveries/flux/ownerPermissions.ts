@@ -1,16 +1,16 @@
-import type { KubeReader } from "../../../cluster/kubeClient";
-import { fluxFacts } from "../../../release/flux/fluxFacts";
-import type { Kustomization } from "../../../release/flux/fluxObjects";
-import { pluralOf, sourceOf } from "../../../release/flux/fluxSources";
-import { kubePermissions, type KubePermission } from "../../../cluster/permission";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import { fluxFacts } from "../../../release/flux/fluxFacts.ts";
+import type { Kustomization } from "../../../release/flux/fluxObjects.ts";
+import { pluralOf, sourceOf } from "../../../release/flux/fluxSources.ts";
+import { kubePermissions, type KubePermission } from "../../../cluster/permission.ts";
 import {
   applierOf,
   isAppliedByResourceSet,
   pausedOwners,
   type Applier,
-} from "../../../release/flux/fluxOwner";
-import { OPERATOR_GROUP } from "../../../release/flux/resourceSet";
-import type { KubeObject } from "../../../cluster/kubeObject";
+} from "../../../release/flux/fluxOwner.ts";
+import { OPERATOR_GROUP } from "../../../release/flux/resourceSet.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
 
 /** The permissions that are needed in the namespace of the Kustomization that applies the HelmRelease. */
 export const OWNER_PERMISSIONS: readonly KubePermission[] = [

@@ -1,13 +1,13 @@
 // Finds the admission policies that stand in the way of the pause, and tells the user how to exempt the HelmRelease. A dry
 // run shows only the first of them: a policy that resets a field hides another one that requires it.
-import { at, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import { matchesWildcard } from "../../../cluster/kyvernoWildcard";
-import { snippetOf, type RemedyPart } from "../../../config/remedy";
-import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
-import type { HelmReleaseRef } from "../../../release/release";
-import { clean } from "../../../text/text";
-import { toYaml } from "../../../text/toYaml";
+import { at, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import { matchesWildcard } from "../../../cluster/kyvernoWildcard.ts";
+import { snippetOf, type RemedyPart } from "../../../config/remedy.ts";
+import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause.ts";
+import type { HelmReleaseRef } from "../../../release/release.ts";
+import { clean } from "../../../text/text.ts";
+import { toYaml } from "../../../text/toYaml.ts";
 
 /** A policy, or one rule of it, that sets or checks a field that the pause changes. */
 export interface PausePolicy {

@@ -1,20 +1,20 @@
 // Reads the Flux objects around the HelmRelease: those that apply it, and those that it depends on.
-import { valueOr, notKnown, known, type Observed } from "../../read/observed";
-import { fluxNeeds, type FluxNeed } from "../../../release/flux/fluxNeeds";
-import { readFluxAccount, type FluxAccountView, type OwnerView } from "./readFluxAccount";
-import { helmReleaseOf, type Release, type ReleaseName } from "../../../release/release";
-import type { Reader } from "../../read/reader";
-import { helmReleaseIn, fluxRelease, type HelmRelease } from "../../../release/flux/helmRelease";
-import { applierOf, kustomizationPath, type Applier } from "../../../release/flux/fluxOwner";
-import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
-import { isDisabled } from "../../../release/flux/resourceSet";
-import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluster/fields";
-import { clean } from "../../../text/text";
-import { appliedByHelm } from "../../../release/record/appliedByHelm";
-import { manifestParts } from "../../../release/record/manifestParts";
-import { objectsOf } from "../../../release/record/manifestObjects";
+import { valueOr, notKnown, known, type Observed } from "../../read/observed.ts";
+import { fluxNeeds, type FluxNeed } from "../../../release/flux/fluxNeeds.ts";
+import { readFluxAccount, type FluxAccountView, type OwnerView } from "./readFluxAccount.ts";
+import { helmReleaseOf, type Release, type ReleaseName } from "../../../release/release.ts";
+import type { Reader } from "../../read/reader.ts";
+import { helmReleaseIn, fluxRelease, type HelmRelease } from "../../../release/flux/helmRelease.ts";
+import { applierOf, kustomizationPath, type Applier } from "../../../release/flux/fluxOwner.ts";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord.ts";
+import { isDisabled } from "../../../release/flux/resourceSet.ts";
+import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluster/fields.ts";
+import { clean } from "../../../text/text.ts";
+import { appliedByHelm } from "../../../release/record/appliedByHelm.ts";
+import { manifestParts } from "../../../release/record/manifestParts.ts";
+import { objectsOf } from "../../../release/record/manifestObjects.ts";
 
 const MAX_OWNERS = 6;
 

@@ -1,10 +1,10 @@
-import { booleanAt, listAt, textAt } from "../../../cluster/fields";
-import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { clean } from "../../../text/text";
-import { permissionName, type KubePermission, kubePermissions } from "../../../cluster/permission";
-import { helmReleaseOf, type ReleaseName } from "../../../release/release";
-import { HELM_PERMISSIONS } from "../../../release/helm/helmPermissions";
+import { booleanAt, listAt, textAt } from "../../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { clean } from "../../../text/text.ts";
+import { permissionName, type KubePermission, kubePermissions } from "../../../cluster/permission.ts";
+import { helmReleaseOf, type ReleaseName } from "../../../release/release.ts";
+import { HELM_PERMISSIONS } from "../../../release/helm/helmPermissions.ts";
 
 /** The resource types of which the chart creates additional objects when the server runs on Raft. */
 const RAFT_KINDS = ["services", "poddisruptionbudgets", "roles", "rolebindings"];

@@ -1,11 +1,11 @@
-import { notApplicable, fail, judgeObserved, failIfAny, unclear, type Check } from "../../checks/check";
-import { valueOr } from "../../read/observed";
-import { isPastStage } from "../../derived/progress";
-import { reviewRevision } from "../../../release/helm/plainHelmRelease";
-import { docsPath } from "../../../config/commands";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { isRecent } from "./readHelm";
-import { blockedBySubcharts, UPGRADE_YOURSELF } from "../../../release/deliveryFacts";
+import { notApplicable, fail, judgeObserved, failIfAny, unclear, type Check } from "../../checks/check.ts";
+import { valueOr } from "../../read/observed.ts";
+import { isPastStage } from "../../derived/progress.ts";
+import { reviewRevision } from "../../../release/helm/plainHelmRelease.ts";
+import { docsPath } from "../../../config/commands.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { isRecent } from "./readHelm.ts";
+import { blockedBySubcharts, UPGRADE_YOURSELF } from "../../../release/deliveryFacts.ts";
 
 const INSTALL_HELM = "Install Helm 3.13 or newer, and put it first on your PATH.";
 const RESTORE_CHART =

@@ -1,18 +1,18 @@
 // What only plain Helm adds to the dry runs of the Helm values for Raft.
-import type { KubeReader } from "../../../cluster/kubeClient";
-import { readSetNodeId } from "../../../release/values/raftLayer";
-import { migrationMethod } from "../../../config/migrationMethod";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { ServerConfig } from "../../../openbao/config/configBlocks";
-import type { PlannedWrite } from "../../../cluster/dryRun";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { deployedOf, helmRevisions, helmRecord } from "../../../release/record/helmRecord";
-import { subcharts } from "../../../release/helm/helmChart";
-import { renderedWrites } from "../../../release/values/raftObjects";
-import { HelmError } from "../../../release/helm/runHelm";
-import { collectionPath } from "../../../cluster/paths";
-import { nameOf } from "../../../cluster/fields";
-import { helmOwnerOf } from "../../../release/record/helmName";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import { readSetNodeId } from "../../../release/values/raftLayer.ts";
+import { migrationMethod } from "../../../config/migrationMethod.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { ServerConfig } from "../../../openbao/config/configBlocks.ts";
+import type { PlannedWrite } from "../../../cluster/dryRun.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { deployedOf, helmRevisions, helmRecord } from "../../../release/record/helmRecord.ts";
+import { subcharts } from "../../../release/helm/helmChart.ts";
+import { renderedWrites } from "../../../release/values/raftObjects.ts";
+import { HelmError } from "../../../release/helm/runHelm.ts";
+import { collectionPath } from "../../../cluster/paths.ts";
+import { nameOf } from "../../../cluster/fields.ts";
+import { helmOwnerOf } from "../../../release/record/helmName.ts";
 
 /**
  * Renders the changes for Raft with the chart that Helm has recorded. Returns no writes with another delivery, or if

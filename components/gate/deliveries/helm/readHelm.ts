@@ -1,13 +1,13 @@
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import { subcharts } from "../../../release/helm/helmChart";
-import { deployedOf, helmRecord, helmRevisions } from "../../../release/record/helmRecord";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { renderManifest } from "../../../release/helm/helmUpgrade";
-import { HelmError, helmVersion } from "../../../release/helm/runHelm";
-import { foreignRevisions } from "../../../release/helm/plainHelmRelease";
-import { readRelease } from "../../../release/releaseReader";
-import { isAtLeast } from "../../../text/version";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import { subcharts } from "../../../release/helm/helmChart.ts";
+import { deployedOf, helmRecord, helmRevisions } from "../../../release/record/helmRecord.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { renderManifest } from "../../../release/helm/helmUpgrade.ts";
+import { HelmError, helmVersion } from "../../../release/helm/runHelm.ts";
+import { foreignRevisions } from "../../../release/helm/plainHelmRelease.ts";
+import { readRelease } from "../../../release/releaseReader.ts";
+import { isAtLeast } from "../../../text/version.ts";
 
 /**
  * The result of a dry run of `helm upgrade` with the chart and values that Helm has recorded. Such an upgrade

@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
-import { type MigrationConfig, REHEARSAL_STACK } from "../../../config/configSchema";
-import { parseEvidence, type Evidence } from "../../../run/evidence/evidence";
-import { evidenceFile, readEvidenceFile } from "../../../run/evidence/evidenceFile";
-import { clean } from "../../../text/text";
+import { type MigrationConfig, REHEARSAL_STACK } from "../../../config/configSchema.ts";
+import { parseEvidence, type Evidence } from "../../../run/evidence/evidence.ts";
+import { evidenceFile, readEvidenceFile } from "../../../run/evidence/evidenceFile.ts";
+import { clean } from "../../../text/text.ts";
 
 /**
  * The record of the stages that a rehearsal (a test migration) has passed, from another Pulumi stack or from

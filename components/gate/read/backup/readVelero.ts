@@ -1,13 +1,13 @@
-import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { at, labelsAt, listAt, nameOf, numberAt, textAt, timeOf } from "../../../cluster/fields";
-import type { MigrationConfig } from "../../../config/configSchema";
-import type { KeySecretView } from "../../../openbao/keys/keySecretView";
-import { valueOr, type Observed } from "../observed";
-import { commandLine, takesSnapshot } from "../workloads/readJobs";
-import { exclusionsOf, includesNamespace } from "./veleroFilters";
-import { existedAtStart, groupByBackup, isCopyOf, startOf } from "./veleroObjects";
-import { readSnapshots, type SnapshotsView } from "./veleroSnapshots";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { at, labelsAt, listAt, nameOf, numberAt, textAt, timeOf } from "../../../cluster/fields.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import type { KeySecretView } from "../../../openbao/keys/keySecretView.ts";
+import { valueOr, type Observed } from "../observed.ts";
+import { commandLine, takesSnapshot } from "../workloads/readJobs.ts";
+import { exclusionsOf, includesNamespace } from "./veleroFilters.ts";
+import { existedAtStart, groupByBackup, isCopyOf, startOf } from "./veleroObjects.ts";
+import { readSnapshots, type SnapshotsView } from "./veleroSnapshots.ts";
 
 /** A Velero Backup that includes OpenBao's namespace. "The claim" is that of the first server's data volume. */
 export interface VeleroView {

@@ -1,7 +1,7 @@
 // Decides from the spec of a Velero Backup which objects it includes. The rules are those of Velero 1.18.
-import { at, listAt, textsAt } from "../../../cluster/fields";
-import { selectorMatchesLabels } from "../../../cluster/selector";
-import { EXCLUDE_LABEL } from "../../../cluster/ownSecret";
+import { at, listAt, textsAt } from "../../../cluster/fields.ts";
+import { selectorMatchesLabels } from "../../../cluster/selector.ts";
+import { EXCLUDE_LABEL } from "../../../cluster/ownSecret.ts";
 
 type Labels = Readonly<Record<string, string>>;
 

@@ -1,6 +1,6 @@
 // Relates the objects that Velero writes to their Backup and to a PersistentVolumeClaim.
 import { createHash } from "node:crypto";
-import { nameOf, textAt, timeOf } from "../../../cluster/fields";
+import { nameOf, textAt, timeOf } from "../../../cluster/fields.ts";
 
 const MAX_LABEL_LENGTH = 63;
 const DIGEST_LENGTH = 6;

@@ -1,11 +1,11 @@
 // Finds out whether a Velero Backup has a volume snapshot of the server's data volume. Velero 1.18 deletes its
 // VolumeSnapshots when the backup ends, and native snapshots never have an object, so often only the Backup's
 // count of snapshots is left.
-import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { at, booleanAt, labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
-import { exclusionsOf, includesNamespace } from "./veleroFilters";
-import { existedAtStart, groupByBackup, isCopyOf, type ObjectsOf } from "./veleroObjects";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { at, booleanAt, labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields.ts";
+import { exclusionsOf, includesNamespace } from "./veleroFilters.ts";
+import { existedAtStart, groupByBackup, isCopyOf, type ObjectsOf } from "./veleroObjects.ts";
 
 /** The volume snapshots of one Backup, both Velero-native and CSI. */
 export interface SnapshotsView {

@@ -1,14 +1,14 @@
-import { deliveryOf } from "../../../release/deliveryOf";
-import { helmReleaseOf } from "../../../release/release";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import type { MigrationConfig, Stage } from "../../../config/configSchema";
-import { migrationMethod } from "../../../config/migrationMethod";
-import { booleanAt } from "../../../cluster/fields";
-import { optionalPermissions } from "../../permissions/optionalPermissions";
-import { ownerPermissions } from "../../deliveries/flux/ownerPermissions";
-import { CLUSTER, permissionName, type KubePermission } from "../../../cluster/permission";
-import { RESEED_PERMISSIONS, PERMISSIONS } from "../../permissions/permissions";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { helmReleaseOf } from "../../../release/release.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import type { MigrationConfig, Stage } from "../../../config/configSchema.ts";
+import { migrationMethod } from "../../../config/migrationMethod.ts";
+import { booleanAt } from "../../../cluster/fields.ts";
+import { optionalPermissions } from "../../permissions/optionalPermissions.ts";
+import { ownerPermissions } from "../../deliveries/flux/ownerPermissions.ts";
+import { CLUSTER, permissionName, type KubePermission } from "../../../cluster/permission.ts";
+import { RESEED_PERMISSIONS, PERMISSIONS } from "../../permissions/permissions.ts";
 
 export interface AccessView {
   /** Every permission that was checked, in a form such as "create pods/portforward". */

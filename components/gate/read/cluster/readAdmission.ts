@@ -1,28 +1,28 @@
 import type { V1Node, V1StatefulSet } from "@kubernetes/client-node";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { dryRun } from "../../../cluster/dryRun";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { COPY_CONTAINER } from "../../../cluster/copyContainer";
-import { migrationMethod } from "../../../config/migrationMethod";
-import { carryJob } from "../../../jobs/stepJobs";
-import { copyInPodObstacle } from "../../../server/copyInPod";
-import { probeResources, withJobResources } from "../../../jobs/start/podResources";
-import { withImageUser } from "../../../jobs/podSecurity";
-import { podOfSet } from "../../../server/nextPod";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { dryRun } from "../../../cluster/dryRun.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { COPY_CONTAINER } from "../../../cluster/copyContainer.ts";
+import { migrationMethod } from "../../../config/migrationMethod.ts";
+import { carryJob } from "../../../jobs/stepJobs.ts";
+import { copyInPodObstacle } from "../../../server/copyInPod.ts";
+import { probeResources, withJobResources } from "../../../jobs/start/podResources.ts";
+import { withImageUser } from "../../../jobs/podSecurity.ts";
+import { podOfSet } from "../../../server/nextPod.ts";
 import {
   plannedVolumeJobs,
   plannedJobs,
   plannedProbes,
   type PlannedObject,
-} from "../../../steps/plannedPods";
-import { notKnown, valueOr, type Observed } from "../observed";
-import { podNeeds, type Needs } from "../../../cluster/quota";
-import type { PodView } from "../../../cluster/readWorkload";
-import { helmReleaseOf } from "../../../release/release";
-import { readPausePolicies, type PausePolicy } from "../../deliveries/flux/pausePolicies";
-import type { Reader } from "../reader";
+} from "../../../steps/plannedPods.ts";
+import { notKnown, valueOr, type Observed } from "../observed.ts";
+import { podNeeds, type Needs } from "../../../cluster/quota.ts";
+import type { PodView } from "../../../cluster/readWorkload.ts";
+import { helmReleaseOf } from "../../../release/release.ts";
+import { readPausePolicies, type PausePolicy } from "../../deliveries/flux/pausePolicies.ts";
+import type { Reader } from "../reader.ts";
 
 /**
  * The API server's answer to a dry run of one object that a stage will create, of the patch that suspends

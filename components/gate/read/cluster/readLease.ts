@@ -1,5 +1,5 @@
-import { ownersOf } from "../../../cluster/fieldOwners";
-import { textAt, timeOf } from "../../../cluster/fields";
+import { ownersOf } from "../../../cluster/fieldOwners.ts";
+import { textAt, timeOf } from "../../../cluster/fields.ts";
 
 /** The state of the Lease that prevents two runs from working at the same time. */
 export interface LeaseView {

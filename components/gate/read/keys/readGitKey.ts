@@ -1,14 +1,14 @@
-import type { MigrationConfig } from "../../../config/configSchema";
-import { keysIn, type Keys } from "../../../checkout/sopsSecret";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { keysIn, type Keys } from "../../../checkout/sopsSecret.ts";
 import {
   readSopsKeyFile,
   dryRunSopsKeyFile,
   type SopsKeyPlace,
   type KeyCopyComparison,
-} from "../../../checkout/sopsKeyFile";
-import type { KeySecretObject } from "../../../openbao/keys/keySecret";
-import { LandRefusal } from "../../../run/landRefusal";
-import { migrationMethod } from "../../../config/migrationMethod";
+} from "../../../checkout/sopsKeyFile.ts";
+import type { KeySecretObject } from "../../../openbao/keys/keySecret.ts";
+import { LandRefusal } from "../../../run/landRefusal.ts";
+import { migrationMethod } from "../../../config/migrationMethod.ts";
 
 /** The state of the encrypted copy of the key Secret in Git. It never includes the copy's content. */
 export interface GitKeyView {

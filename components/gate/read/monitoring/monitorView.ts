@@ -1,6 +1,6 @@
 // Works out whether a ServiceMonitor or PodMonitor scrapes OpenBao, and whether it will scrape a sealed server on Raft.
 // Prometheus scrapes the pods behind a Service whether or not they are ready, so only the selectors matter.
-import { ACTIVE_LABEL, headlessService, uiService } from "../../../chart/objects";
+import { ACTIVE_LABEL, headlessService, uiService } from "../../../chart/objects.ts";
 import {
   at,
   booleanAt,
@@ -11,11 +11,11 @@ import {
   nameOf,
   textAt,
   textsAt,
-} from "../../../cluster/fields";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { selectorMatchesLabels } from "../../../cluster/selector";
-import { METRICS_PATH } from "../../../openbao/config/telemetry";
-import { clean } from "../../../text/text";
+} from "../../../cluster/fields.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { selectorMatchesLabels } from "../../../cluster/selector.ts";
+import { METRICS_PATH } from "../../../openbao/config/telemetry.ts";
+import { clean } from "../../../text/text.ts";
 
 type Labels = Readonly<Record<string, string>>;
 type Fields = Readonly<Record<string, unknown>>;

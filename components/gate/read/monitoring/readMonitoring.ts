@@ -1,20 +1,20 @@
 // Reads the objects of the Prometheus Operator that concern OpenBao: the monitors that scrape it, and the Prometheus
 // instances that could load this program's alerts.
-import { configMapName } from "../../../chart/objects";
-import { alertRuleName } from "../../../cluster/alertRuleName";
-import { hasOurLabels } from "../../../cluster/fieldOwners";
-import { at, nameOf, textAt } from "../../../cluster/fields";
-import { itemsOf, KubeError, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { statefulSetsPath } from "../../../cluster/paths";
-import { hasFurtherConfig } from "../../../openbao/config/configFiles";
-import { ServerConfigError } from "../../../openbao/config/hclTokens";
-import { metricsSettings, type MetricsSettings } from "../../../openbao/config/telemetry";
-import { renderedConfig, renderedStorage } from "../../../release/liveRelease";
-import { clean } from "../../../text/text";
-import type { Observed } from "../observed";
-import type { Reader } from "../reader";
-import { monitorView, type MonitorView } from "./monitorView";
+import { configMapName } from "../../../chart/objects.ts";
+import { alertRuleName } from "../../../cluster/alertRuleName.ts";
+import { hasOurLabels } from "../../../cluster/fieldOwners.ts";
+import { at, nameOf, textAt } from "../../../cluster/fields.ts";
+import { itemsOf, KubeError, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../../cluster/paths.ts";
+import { hasFurtherConfig } from "../../../openbao/config/configFiles.ts";
+import { ServerConfigError } from "../../../openbao/config/hclTokens.ts";
+import { metricsSettings, type MetricsSettings } from "../../../openbao/config/telemetry.ts";
+import { renderedConfig, renderedStorage } from "../../../release/liveRelease.ts";
+import { clean } from "../../../text/text.ts";
+import type { Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
+import { monitorView, type MonitorView } from "./monitorView.ts";
 
 const API = "/apis/monitoring.coreos.com/v1";
 

@@ -1,7 +1,7 @@
-import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { nameOf, textAt } from "../../../cluster/fields";
-import { clean } from "../../../text/text";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { nameOf, textAt } from "../../../cluster/fields.ts";
+import { clean } from "../../../text/text.ts";
 
 /** An autoscaler that targets the StatefulSet, and so may evict its pods or change their number. */
 export interface AutoscalerView {

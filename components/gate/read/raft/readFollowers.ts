@@ -1,17 +1,17 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { at, listAt, nameOf, textAt } from "../../../cluster/fields";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { readPodProxy, type ProxyVariables } from "../../../cluster/podProxy";
-import { statefulSetView } from "../../../cluster/readWorkload";
-import { clean } from "../../../text/text";
-import type { Reader } from "../reader";
-import { known, valueOr, type Observed } from "../observed";
-import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "../storage/readStorage";
-import { FIRST_ONLY } from "../workloads/followerScripts";
-import { dataIn, readScripts, type ReadData } from "../workloads/readScripts";
-import { initialises, UNSEAL_CALL } from "../workloads/scriptActions";
-import { readHooks, readLeaderOnlyProbes, type LeaderOnlyProbe, type StartHook } from "./readHandlers";
+import { at, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { readPodProxy, type ProxyVariables } from "../../../cluster/podProxy.ts";
+import { statefulSetView } from "../../../cluster/readWorkload.ts";
+import { clean } from "../../../text/text.ts";
+import type { Reader } from "../reader.ts";
+import { known, valueOr, type Observed } from "../observed.ts";
+import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "../storage/readStorage.ts";
+import { FIRST_ONLY } from "../workloads/followerScripts.ts";
+import { dataIn, readScripts, type ReadData } from "../workloads/readScripts.ts";
+import { initialises, UNSEAL_CALL } from "../workloads/scriptActions.ts";
+import { readHooks, readLeaderOnlyProbes, type LeaderOnlyProbe, type StartHook } from "./readHandlers.ts";
 
 /**
  * Facts about a command, hook, sidecar or init container in a server's pod. The script's text is not kept,

@@ -1,13 +1,13 @@
 // Reads what the hooks and probes of the server's pod would do on a follower. Their text is not kept, because it may
 // contain a key.
 import type { V1Container, V1PodSpec } from "@kubernetes/client-node";
-import { hookView, type HookView } from "../../../cluster/postStartHook";
-import { failsStandby } from "../../../cluster/readinessProbe";
-import { lastingContainers, serverContainer } from "../../../cluster/serverContainer";
-import { clean } from "../../../text/text";
-import { rejectsStandby, waitsForUnseal } from "../workloads/followerScripts";
-import { readHandler, type ReadData } from "../workloads/readScripts";
-import { VALUES } from "../../../chart/values";
+import { hookView, type HookView } from "../../../cluster/postStartHook.ts";
+import { failsStandby } from "../../../cluster/readinessProbe.ts";
+import { lastingContainers, serverContainer } from "../../../cluster/serverContainer.ts";
+import { clean } from "../../../text/text.ts";
+import { rejectsStandby, waitsForUnseal } from "../workloads/followerScripts.ts";
+import { readHandler, type ReadData } from "../workloads/readScripts.ts";
+import { VALUES } from "../../../chart/values.ts";
 
 export interface StartHook {
   /** A description for messages, such as "the postStart hook". */

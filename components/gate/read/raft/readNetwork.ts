@@ -1,5 +1,5 @@
-import { booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
-import { exposureOf } from "../../../cluster/exposure";
+import { booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields.ts";
+import { exposureOf } from "../../../cluster/exposure.ts";
 
 export interface ServiceView {
   readonly name: string;

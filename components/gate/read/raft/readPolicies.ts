@@ -1,9 +1,9 @@
-import { at, labelsAt, listAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
-import { selectorMatchesLabels } from "../../../cluster/selector";
-import { ciliumPolicyObject, POLICY_NAME, RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
-import { dryRun } from "../../../cluster/dryRun";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import { readApiEndpoints, type ApiEndpoints } from "../../../cluster/apiServerEgress";
+import { at, labelsAt, listAt, numberAt, textAt, textsAt } from "../../../cluster/fields.ts";
+import { selectorMatchesLabels } from "../../../cluster/selector.ts";
+import { ciliumPolicyObject, POLICY_NAME, RAFT_PORTS } from "../../../cluster/raftPolicyObjects.ts";
+import { dryRun } from "../../../cluster/dryRun.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import { readApiEndpoints, type ApiEndpoints } from "../../../cluster/apiServerEgress.ts";
 import {
   allowRules,
   CILIUM_PEERS,
@@ -16,10 +16,10 @@ import {
   type Direction,
   type PodIdentity,
   type Policy,
-} from "../../../cluster/networkPolicies";
-import { probeIdentity } from "../../../jobs/probePolicies";
-import { known, valueOr, type Observed } from "../observed";
-import type { Reader } from "../reader";
+} from "../../../cluster/networkPolicies.ts";
+import { probeIdentity } from "../../../jobs/probePolicies.ts";
+import { known, valueOr, type Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
 
 /** A network policy, with its effect on traffic between the server pods. */
 export interface PolicyView extends Policy {

@@ -1,10 +1,10 @@
 // Searches for OpenBao servers and their key Secrets without a config. `init` uses this, and so do the
 // remedies for a wrong name in the config.
-import { at, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
-import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { secretsPath, statefulSetsPath } from "../../../cluster/paths";
-import { record } from "../../../openbao/openBaoStatus";
+import { at, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { secretsPath, statefulSetsPath } from "../../../cluster/paths.ts";
+import { record } from "../../../openbao/openBaoStatus.ts";
 
 export interface FoundServer {
   readonly namespace: string;

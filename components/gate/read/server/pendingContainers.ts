@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { at, listAt, textAt } from "../../../cluster/fields";
-import { clean } from "../../../text/text";
-import { withoutCopyContainer } from "../../../cluster/copyContainer";
-import { fieldDrift } from "../../../release/record/fieldDrift";
-import { NODE_ID } from "../../../chart/objects";
+import { at, listAt, textAt } from "../../../cluster/fields.ts";
+import { clean } from "../../../text/text.ts";
+import { withoutCopyContainer } from "../../../cluster/copyContainer.ts";
+import { fieldDrift } from "../../../release/record/fieldDrift.ts";
+import { NODE_ID } from "../../../chart/objects.ts";
 
 /**
  * Describes how the containers of the pod template differ from those of the running pod, apart from the node id

@@ -1,12 +1,12 @@
 // Reads what the other OpenBao releases of the namespace mean for the migration of this one.
-import { configMapName } from "../../../chart/objects";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import { configMapsPath } from "../../../cluster/paths";
-import { CLAIM_NAME } from "../../../openbao/initClaim";
-import { renderedStorage } from "../../../release/liveRelease";
-import { LAYERS } from "../../../release/values/layers";
-import { readSettings, SETTINGS_NAME } from "../../../run/storedSettings";
-import { findServers, type FoundServer } from "./findServers";
+import { configMapName } from "../../../chart/objects.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import { configMapsPath } from "../../../cluster/paths.ts";
+import { CLAIM_NAME } from "../../../openbao/initClaim.ts";
+import { renderedStorage } from "../../../release/liveRelease.ts";
+import { LAYERS } from "../../../release/values/layers.ts";
+import { readSettings, SETTINGS_NAME } from "../../../run/storedSettings.ts";
+import { findServers, type FoundServer } from "./findServers.ts";
 
 /** Another OpenBao release in the same namespace. */
 export interface Neighbour {

@@ -1,21 +1,21 @@
-import { GENERATE_ROOT, ROTATE, SNAPSHOT } from "../../../openbao/hardenNeeds";
-import type { OpenBao, StatusClient } from "../../../openbao/openBaoClient";
+import { GENERATE_ROOT, ROTATE, SNAPSHOT } from "../../../openbao/hardenNeeds.ts";
+import type { OpenBao, StatusClient } from "../../../openbao/openBaoClient.ts";
 import {
   lookUpToken,
   raftPeers,
   sealStatus,
   type RaftPeer,
   type SealStatus,
-} from "../../../openbao/openBaoStatus";
-import { hasStandbyReads } from "../../../openbao/config/standbyReads";
-import { VOTE_PATHS } from "../../../openbao/raftVotes";
-import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespaces";
-import { readAuditLogs, type AuditLog } from "../../../openbao/neededFiles";
-import { mountsOfCopy } from "../../../openbao/passiveEngines";
-import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries";
-import { booleanAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
-import { known, notKnown, observe, valueOr, type Observed } from "../observed";
-import type { Credential } from "../../../openbao/keys/concealed";
+} from "../../../openbao/openBaoStatus.ts";
+import { hasStandbyReads } from "../../../openbao/config/standbyReads.ts";
+import { VOTE_PATHS } from "../../../openbao/raftVotes.ts";
+import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespaces.ts";
+import { readAuditLogs, type AuditLog } from "../../../openbao/neededFiles.ts";
+import { mountsOfCopy } from "../../../openbao/passiveEngines.ts";
+import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries.ts";
+import { booleanAt, numberAt, textAt, textsAt } from "../../../cluster/fields.ts";
+import { known, notKnown, observe, valueOr, type Observed } from "../observed.ts";
+import type { Credential } from "../../../openbao/keys/concealed.ts";
 
 /** The status that one OpenBao node reports without a token. */
 export interface NodeStatus {

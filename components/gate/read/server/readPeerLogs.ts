@@ -1,12 +1,12 @@
 // Reads from the servers' logs which of them cannot reach each other. A server's own status does not show that.
-import { podsPath } from "../../../cluster/paths";
-import type { PodView } from "../../../cluster/readWorkload";
-import { redactLine } from "../../../jobs/start/podWarnings";
-import { logEntries } from "../../../server/logEntries";
-import { READ_LINES } from "../../../server/podTrouble";
-import { known, valueOr, type Observed } from "../observed";
-import type { Reader } from "../reader";
-import { hasTimedOut, type ServerAnswer, type ServerAnswers } from "./readServers";
+import { podsPath } from "../../../cluster/paths.ts";
+import type { PodView } from "../../../cluster/readWorkload.ts";
+import { redactLine } from "../../../jobs/start/podWarnings.ts";
+import { logEntries } from "../../../server/logEntries.ts";
+import { READ_LINES } from "../../../server/podTrouble.ts";
+import { known, valueOr, type Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
+import { hasTimedOut, type ServerAnswer, type ServerAnswers } from "./readServers.ts";
 
 /** Raft and retry_join repeat a failed request within this time, so an older line describes no present fault. */
 const RECENT_SECONDS = 45;

@@ -1,16 +1,16 @@
 // Reads the earlier revisions of the server, so that the diagnosis can suggest one to revert to.
 import { parseAllDocuments } from "yaml";
-import { labelsAt, listAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { creationTime } from "../../../cluster/readWorkload";
-import { serverContainer } from "../../../cluster/serverContainer";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { renderedStorage } from "../../../release/liveRelease";
-import type { HelmPlace } from "../../../release/record/helmName";
-import { helmRecord, helmRevisions } from "../../../release/record/helmRecord";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { configMapName } from "../../../chart/objects";
+import { labelsAt, listAt, nameOf, numberAt, textAt } from "../../../cluster/fields.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { creationTime } from "../../../cluster/readWorkload.ts";
+import { serverContainer } from "../../../cluster/serverContainer.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { renderedStorage } from "../../../release/liveRelease.ts";
+import type { HelmPlace } from "../../../release/record/helmName.ts";
+import { helmRecord, helmRevisions } from "../../../release/record/helmRecord.ts";
+import { deliveryOf } from "../../../release/deliveryOf.ts";
+import { configMapName } from "../../../chart/objects.ts";
 
 /** One revision of the Helm release, or of the StatefulSet where another tool applies the chart. */
 export interface ServerRevision {

@@ -1,17 +1,17 @@
-import { chartConfig } from "../../../openbao/config/chartConfig";
-import { unreachableClusterAddress, unreachableListener } from "../../../openbao/config/clusterAddress";
-import { joinHosts, joinTargets, joinTrust, type RaftConfigOptions } from "../../../openbao/config/retryJoin";
-import type { TlsConfig } from "../../../config/platformConfig";
+import { chartConfig } from "../../../openbao/config/chartConfig.ts";
+import { unreachableClusterAddress, unreachableListener } from "../../../openbao/config/clusterAddress.ts";
+import { joinHosts, joinTargets, joinTrust, type RaftConfigOptions } from "../../../openbao/config/retryJoin.ts";
+import type { TlsConfig } from "../../../config/platformConfig.ts";
 import {
   NO_ADDITIONAL_CONFIG,
   type AdditionalConfig,
   type ConfigFile,
-} from "../../../openbao/config/configFiles";
-import { ServerConfigError } from "../../../openbao/config/hclTokens";
-import { placeholderInAudit } from "../../../openbao/config/chartPlaceholders";
-import { hasStorage, mergedConfig } from "../../../openbao/config/mergedConfig";
-import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener";
-import { admittedPeers } from "../../../openbao/config/proxyProtocol";
+} from "../../../openbao/config/configFiles.ts";
+import { ServerConfigError } from "../../../openbao/config/hclTokens.ts";
+import { placeholderInAudit } from "../../../openbao/config/chartPlaceholders.ts";
+import { hasStorage, mergedConfig } from "../../../openbao/config/mergedConfig.ts";
+import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener.ts";
+import { admittedPeers } from "../../../openbao/config/proxyProtocol.ts";
 import {
   apiListener,
   auditDevices,
@@ -19,19 +19,19 @@ import {
   assertRaftCompatible,
   sourceStorage,
   storageBlock,
-} from "../../../openbao/config/serverConfig";
-import { configBlocks, field, type ServerConfig } from "../../../openbao/config/configBlocks";
-import { cacheSetting, type CacheSetting } from "../../../openbao/config/cacheSetting";
-import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads";
-import { missingPaths, type VolumePath } from "../../../openbao/config/volumePaths";
-import { effectiveValues, type DesiredValues } from "../../../release/release";
-import { at, textAt } from "../../../cluster/fields";
-import { clean } from "../../../text/text";
-import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue";
-import { CONFIG_KEY } from "../../../chart/objects";
-import { enablesRaft } from "../../../chart/modes";
-import { hasEditableStorage } from "../../../openbao/config/raftStorage";
-import { valueIn, VALUES } from "../../../chart/values";
+} from "../../../openbao/config/serverConfig.ts";
+import { configBlocks, field, type ServerConfig } from "../../../openbao/config/configBlocks.ts";
+import { cacheSetting, type CacheSetting } from "../../../openbao/config/cacheSetting.ts";
+import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads.ts";
+import { missingPaths, type VolumePath } from "../../../openbao/config/volumePaths.ts";
+import { effectiveValues, type DesiredValues } from "../../../release/release.ts";
+import { at, textAt } from "../../../cluster/fields.ts";
+import { clean } from "../../../text/text.ts";
+import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue.ts";
+import { CONFIG_KEY } from "../../../chart/objects.ts";
+import { enablesRaft } from "../../../chart/modes.ts";
+import { hasEditableStorage } from "../../../openbao/config/raftStorage.ts";
+import { valueIn, VALUES } from "../../../chart/values.ts";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */
 export interface ConfigFileView {

@@ -1,20 +1,20 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { findAffectedMounts } from "../../../openbao/differences/affectedMounts";
-import { runsWithCache } from "../../../openbao/differences/unstoredKeys";
-import { leasingMounts } from "../../../openbao/hardenNeeds";
-import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../../openbao/keys/keySecret";
-import { migrationMethod } from "../../../config/migrationMethod";
-import { readTokenFile } from "../../../openbao/keys/tokenFile";
-import type { OpenBao, StatusClient } from "../../../openbao/openBaoClient";
-import { classifyFailure, type RequestFailure } from "../../../openbao/requestFailure";
-import { retryingClient, RETRY_PAUSE_MS } from "./retryingClient";
-import { known, notKnown, observe, valueOr, type Observed } from "../observed";
-import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
-import type { PodView } from "../../../cluster/readWorkload";
-import type { Reader } from "../reader";
-import { requireKeyFileToken } from "../../../openbao/keys/keySource";
-import { mountsWithPodToken, type FileSizes } from "../../../server/reviewerTokens";
-import type { Concealed, Credential } from "../../../openbao/keys/concealed";
+import { findAffectedMounts } from "../../../openbao/differences/affectedMounts.ts";
+import { runsWithCache } from "../../../openbao/differences/unstoredKeys.ts";
+import { leasingMounts } from "../../../openbao/hardenNeeds.ts";
+import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../../openbao/keys/keySecret.ts";
+import { migrationMethod } from "../../../config/migrationMethod.ts";
+import { readTokenFile } from "../../../openbao/keys/tokenFile.ts";
+import type { OpenBao, StatusClient } from "../../../openbao/openBaoClient.ts";
+import { classifyFailure, type RequestFailure } from "../../../openbao/requestFailure.ts";
+import { retryingClient, RETRY_PAUSE_MS } from "./retryingClient.ts";
+import { known, notKnown, observe, valueOr, type Observed } from "../observed.ts";
+import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao.ts";
+import type { PodView } from "../../../cluster/readWorkload.ts";
+import type { Reader } from "../reader.ts";
+import { requireKeyFileToken } from "../../../openbao/keys/keySource.ts";
+import { mountsWithPodToken, type FileSizes } from "../../../server/reviewerTokens.ts";
+import type { Concealed, Credential } from "../../../openbao/keys/concealed.ts";
 
 /**
  * The status that one server reported, or the reason why it did not answer. `requestFailure` is the kind of failure,

@@ -1,15 +1,15 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { nameOf } from "../../../cluster/fields";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { ordinalOf, type NodeView, type StatefulSetView } from "../../../cluster/readWorkload";
-import { podNames } from "../../../server/serverState";
-import { PROVEN, type Findings } from "../../../server/successor/findings";
-import { findUnplacedFollower, type UnplacedFollower } from "../../../server/successor/followerPlaces";
-import { previewSuccessors } from "../../../server/successor/preview";
-import { ADMISSION_TIMEOUT_FACTOR } from "../cluster/readAdmission";
-import { findNodeAutoscaler } from "../../../cluster/nodeAutoscaler";
-import { known, observe, valueOr, type Observed } from "../observed";
-import type { Reader } from "../reader";
+import { nameOf } from "../../../cluster/fields.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { ordinalOf, type NodeView, type StatefulSetView } from "../../../cluster/readWorkload.ts";
+import { podNames } from "../../../server/serverState.ts";
+import { PROVEN, type Findings } from "../../../server/successor/findings.ts";
+import { findUnplacedFollower, type UnplacedFollower } from "../../../server/successor/followerPlaces.ts";
+import { previewSuccessors } from "../../../server/successor/preview.ts";
+import { ADMISSION_TIMEOUT_FACTOR } from "../cluster/readAdmission.ts";
+import { findNodeAutoscaler } from "../../../cluster/nodeAutoscaler.ts";
+import { known, observe, valueOr, type Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
 
 interface Raw {
   readonly set: Promise<Observed<KubeObject | undefined>>;

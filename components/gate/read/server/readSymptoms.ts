@@ -1,31 +1,31 @@
 // Reads the facts that the diagnosis can get from Kubernetes even if the OpenBao servers do not answer: the
 // config that a restarted pod would get, earlier revisions, events and logs.
-import { isEntryOf, type JournalEntry } from "../../../cluster/journal";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { statefulSetView, type PodView } from "../../../cluster/readWorkload";
-import { clean } from "../../../text/text";
-import { configBlocks, field } from "../../../openbao/config/configBlocks";
-import { hasFurtherConfig } from "../../../openbao/config/configFiles";
-import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener";
-import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig";
-import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads";
-import { lacksFileStorage } from "../../../openbao/lacksFileStorage";
-import { renderedConfig, renderedStorage } from "../../../release/liveRelease";
-import { repeatedElections } from "../../../server/elections";
-import { readElectionFacts } from "../../../server/explainElections";
-import { configChangedAt } from "../../../server/outdatedPods";
-import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble";
-import { tagOf } from "../../../openbao/imageTag";
-import { known, valueOr, mapObserved, type Observed } from "../observed";
-import type { VolumeSearch } from "../../../server/volumeStores";
-import { phaseOf } from "../../../run/phase";
-import { isKnownToBeOlder } from "../../../text/version";
-import { readVolumeStores } from "../storage/readVolumeStores";
-import { storePlace } from "../storage/readDataVolume";
-import type { Reader } from "../reader";
-import { readPeerLogs } from "./readPeerLogs";
-import { readRevisions } from "./readRevisions";
-import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers";
+import { isEntryOf, type JournalEntry } from "../../../cluster/journal.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { statefulSetView, type PodView } from "../../../cluster/readWorkload.ts";
+import { clean } from "../../../text/text.ts";
+import { configBlocks, field } from "../../../openbao/config/configBlocks.ts";
+import { hasFurtherConfig } from "../../../openbao/config/configFiles.ts";
+import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener.ts";
+import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig.ts";
+import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads.ts";
+import { lacksFileStorage } from "../../../openbao/lacksFileStorage.ts";
+import { renderedConfig, renderedStorage } from "../../../release/liveRelease.ts";
+import { repeatedElections } from "../../../server/elections.ts";
+import { readElectionFacts } from "../../../server/explainElections.ts";
+import { configChangedAt } from "../../../server/outdatedPods.ts";
+import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble.ts";
+import { tagOf } from "../../../openbao/imageTag.ts";
+import { known, valueOr, mapObserved, type Observed } from "../observed.ts";
+import type { VolumeSearch } from "../../../server/volumeStores.ts";
+import { phaseOf } from "../../../run/phase.ts";
+import { isKnownToBeOlder } from "../../../text/version.ts";
+import { readVolumeStores } from "../storage/readVolumeStores.ts";
+import { storePlace } from "../storage/readDataVolume.ts";
+import type { Reader } from "../reader.ts";
+import { readPeerLogs } from "./readPeerLogs.ts";
+import { readRevisions } from "./readRevisions.ts";
+import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers.ts";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's

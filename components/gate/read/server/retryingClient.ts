@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { OpenBaoUnreachable, type OpenBao, type StatusClient } from "../../../openbao/openBaoClient";
-import { isTransientFailure, classifyFailure } from "../../../openbao/requestFailure";
+import { OpenBaoUnreachable, type OpenBao, type StatusClient } from "../../../openbao/openBaoClient.ts";
+import { isTransientFailure, classifyFailure } from "../../../openbao/requestFailure.ts";
 
 /** The pause between two attempts. */
 export const RETRY_PAUSE_MS = 250;

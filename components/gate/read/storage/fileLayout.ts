@@ -1,5 +1,5 @@
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
-import { foldersMadeBy } from "../../../server/fileMakers";
+import { foldersMadeBy } from "../../../server/fileMakers.ts";
 
 /**
  * Returns the parts of the StatefulSet that say where the server's files are stored, and that a remedy needs to write an

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
-import { at, listAt, nameOf, textAt } from "../../../cluster/fields";
-import { serverContainer } from "../../../cluster/serverContainer";
-import { ownVolumes } from "../../../openbao/config/volumePaths";
+import { at, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import { serverContainer } from "../../../cluster/serverContainer.ts";
+import { ownVolumes } from "../../../openbao/config/volumePaths.ts";
 
 /** The name of the chart's claim template for the data volume, and the default mount path of that volume. */
 const DATA = { name: "data", at: "/openbao/data" };

@@ -1,8 +1,8 @@
 // Reads whether OpenEBS lets a second pod mount a volume. Its drivers for ZFS and LVM refuse that even on the same
 // node, unless their own object for the volume has spec.shared: "yes". They read that field at every mount, whereas
 // the StorageClass only gives it its first value.
-import { textAt } from "../../../cluster/fields";
-import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
+import { textAt } from "../../../cluster/fields.ts";
+import { KubeError, type KubeReader } from "../../../cluster/kubeClient.ts";
 
 const DRIVERS = new Map([
   ["zfs.csi.openebs.io", { group: "zfs.openebs.io", version: "v1", plural: "zfsvolumes" }],

@@ -1,11 +1,11 @@
-import { labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
-import type { JournalEntry } from "../../../cluster/journal";
-import type { KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { statefulSetsPath } from "../../../cluster/paths";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { ownVolumes } from "../../../openbao/config/volumePaths";
-import { remainingCopies, type RemainingCopy } from "../../../run/remainingCopies";
+import { labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields.ts";
+import type { JournalEntry } from "../../../cluster/journal.ts";
+import type { KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { statefulSetsPath } from "../../../cluster/paths.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { ownVolumes } from "../../../openbao/config/volumePaths.ts";
+import { remainingCopies, type RemainingCopy } from "../../../run/remainingCopies.ts";
 
 /**
  * Reads the claims and the data volume's mount path, and lists the copies of the secrets on the volumes. If the claims

@@ -1,6 +1,6 @@
-import { bytesOf, at, listAt, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields";
-import { nodeTermsOf, ordinalOf, type ClaimTemplateView, type NodeTerm } from "../../../cluster/readWorkload";
-import type { OpenEbsVolume } from "./readOpenEbs";
+import { bytesOf, at, listAt, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields.ts";
+import { nodeTermsOf, ordinalOf, type ClaimTemplateView, type NodeTerm } from "../../../cluster/readWorkload.ts";
+import type { OpenEbsVolume } from "./readOpenEbs.ts";
 
 export interface ClaimView {
   readonly name: string;

@@ -1,7 +1,7 @@
-import type { PodView } from "../../../cluster/readWorkload";
-import { parseStores, type SeenStore, type VolumeSearch } from "../../../server/volumeStores";
-import { notKnown, type Observed } from "../observed";
-import type { Reader } from "../reader";
+import type { PodView } from "../../../cluster/readWorkload.ts";
+import { parseStores, type SeenStore, type VolumeSearch } from "../../../server/volumeStores.ts";
+import { notKnown, type Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
 
 export interface VolumeStores {
   /** The folder that was searched, in which the server's container mounts the volume. */

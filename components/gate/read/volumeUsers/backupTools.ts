@@ -1,11 +1,11 @@
 // Finds the backup tools that copy a volume of the first server, or that run a command in its pod. They have no pod
 // between two backups, so only their annotations and custom resources reveal them.
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { exclusionsOf, includesNamespace } from "../backup/veleroFilters";
-import { takesSnapshot } from "../workloads/readJobs";
-import { claimName, copyName, ordinalsUpTo, type ToolSource, type VolumeUser } from "./volumeUser";
-import type { NamespaceObjects } from "./workloadUsers";
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { exclusionsOf, includesNamespace } from "../backup/veleroFilters.ts";
+import { takesSnapshot } from "../workloads/readJobs.ts";
+import { claimName, copyName, ordinalsUpTo, type ToolSource, type VolumeUser } from "./volumeUser.ts";
+import type { NamespaceObjects } from "./workloadUsers.ts";
 
 export interface ToolObjects {
   readonly k8upSchedules: readonly unknown[];

@@ -1,7 +1,7 @@
 // Builds the commands that copy a user's object for another server. The object goes from one kubectl to the next
 // through a pipe, so that its credentials are never printed.
-import { kubectl, pipe, sed, type Command } from "../../../config/commands";
-import { claimName, copyName, firstPodPattern, type ToolSource, type WorkloadSource } from "./volumeUser";
+import { kubectl, pipe, sed, type Command } from "../../../config/commands.ts";
+import { claimName, copyName, firstPodPattern, type ToolSource, type WorkloadSource } from "./volumeUser.ts";
 
 /** The label that tells the pods of a copy from those of the original. */
 const SERVER_LABEL = "openbao-raft-migration/server";

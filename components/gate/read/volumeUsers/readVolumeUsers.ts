@@ -1,16 +1,16 @@
 // Reads the workloads and backups that name a claim of the first server.
-import { podUse } from "../../../cluster/claimUse";
-import { listAt, nameOf, textAt } from "../../../cluster/fields";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { clean } from "../../../text/text";
-import { readVelero, type VeleroView } from "../backup/readVelero";
-import { mapObserved, notKnown, valueOr, type Observed } from "../observed";
-import type { Reader } from "../reader";
-import { dataIn, type ReadData } from "../workloads/readScripts";
-import { backupTools } from "./backupTools";
-import { veleroUsers } from "./veleroUsers";
-import { claimName, type VolumeUser } from "./volumeUser";
-import { workloadUsers } from "./workloadUsers";
+import { podUse } from "../../../cluster/claimUse.ts";
+import { listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { clean } from "../../../text/text.ts";
+import { readVelero, type VeleroView } from "../backup/readVelero.ts";
+import { mapObserved, notKnown, valueOr, type Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
+import { dataIn, type ReadData } from "../workloads/readScripts.ts";
+import { backupTools } from "./backupTools.ts";
+import { veleroUsers } from "./veleroUsers.ts";
+import { claimName, type VolumeUser } from "./volumeUser.ts";
+import { workloadUsers } from "./workloadUsers.ts";
 
 export interface VolumeUsersView {
   readonly users: readonly VolumeUser[];

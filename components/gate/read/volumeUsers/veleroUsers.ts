@@ -1,11 +1,11 @@
 // Finds the Velero Backups and Schedules that copy the files of the data volume, or that run a command in the server's
 // pod, although no annotation asks for that.
-import { at, booleanAt, labelsAt, nameOf, textAt } from "../../../cluster/fields";
-import { selectorMatchesLabels } from "../../../cluster/selector";
-import { hookSelectorsOf, type VeleroView } from "../backup/readVelero";
-import { exclusionsOf, includesNamespace } from "../backup/veleroFilters";
-import { COPIES, RUNS } from "./backupTools";
-import type { VolumeUser } from "./volumeUser";
+import { at, booleanAt, labelsAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import { selectorMatchesLabels } from "../../../cluster/selector.ts";
+import { hookSelectorsOf, type VeleroView } from "../backup/readVelero.ts";
+import { exclusionsOf, includesNamespace } from "../backup/veleroFilters.ts";
+import { COPIES, RUNS } from "./backupTools.ts";
+import type { VolumeUser } from "./volumeUser.ts";
 
 const EXCLUDED_VOLUMES = "backup.velero.io/backup-volumes-excludes";
 

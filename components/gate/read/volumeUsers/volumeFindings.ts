@@ -1,12 +1,12 @@
 // Says which users of the first server's claims have to change on Raft, and how. A fix for the audit log needs the
 // claims of all servers. A fix for the data volume is for after stage land, which resumes the CronJobs.
-import { keepRest, VALUES } from "../../../chart/values";
-import { docsPath, kubectl, type Command } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { clean } from "../../../text/text";
-import { K8UP_BACKUP, VELERO_VOLUMES } from "./backupTools";
-import { copyReplicationSource, copyWorkload, destinationOfCopy, unsharedClaims } from "./copyCommands";
-import type { VolumeUsersView } from "./readVolumeUsers";
+import { keepRest, VALUES } from "../../../chart/values.ts";
+import { docsPath, kubectl, type Command } from "../../../config/commands.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { clean } from "../../../text/text.ts";
+import { K8UP_BACKUP, VELERO_VOLUMES } from "./backupTools.ts";
+import { copyReplicationSource, copyWorkload, destinationOfCopy, unsharedClaims } from "./copyCommands.ts";
+import type { VolumeUsersView } from "./readVolumeUsers.ts";
 import {
   claimName,
   copyName,
@@ -14,7 +14,7 @@ import {
   type Volume,
   type VolumeUser,
   type WorkloadSource,
-} from "./volumeUser";
+} from "./volumeUser.ts";
 
 export interface VolumeFinding {
   readonly volume: Volume;

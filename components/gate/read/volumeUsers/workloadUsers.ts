@@ -1,14 +1,14 @@
 // Finds the workloads that mount a claim of the first server, or that read its files or its log with kubectl.
-import { claimUse, podUse, runningContainers } from "../../../cluster/claimUse";
-import { at, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
-import { ordinalOf } from "../../../cluster/readWorkload";
-import { serverContainer } from "../../../cluster/serverContainer";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { ownVolumes } from "../../../openbao/config/volumePaths";
-import { listWorkloads, WORKLOAD_APIS, type Workload } from "../workloads/listWorkloads";
-import { commandLine, takesSnapshot } from "../workloads/readJobs";
-import { readScripts, readVariables, type ReadData } from "../workloads/readScripts";
-import { targetOf } from "../workloads/scriptTargets";
+import { claimUse, podUse, runningContainers } from "../../../cluster/claimUse.ts";
+import { at, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields.ts";
+import { ordinalOf } from "../../../cluster/readWorkload.ts";
+import { serverContainer } from "../../../cluster/serverContainer.ts";
+import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { ownVolumes } from "../../../openbao/config/volumePaths.ts";
+import { listWorkloads, WORKLOAD_APIS, type Workload } from "../workloads/listWorkloads.ts";
+import { commandLine, takesSnapshot } from "../workloads/readJobs.ts";
+import { readScripts, readVariables, type ReadData } from "../workloads/readScripts.ts";
+import { targetOf } from "../workloads/scriptTargets.ts";
 import {
   claimName,
   copyName,
@@ -17,7 +17,7 @@ import {
   type Volume,
   type VolumeUser,
   type WorkloadSource,
-} from "./volumeUser";
+} from "./volumeUser.ts";
 
 /** The objects of OpenBao's namespace. What could not be read is undefined or empty. */
 export interface NamespaceObjects {

@@ -1,6 +1,6 @@
 // Recognises two kinds of script that work on a single server, but not on a follower. A finding stops the run, so a
 // script that leaves any doubt is not reported. Stage replicas then sees what it does.
-import { failsStandby } from "../../../cluster/readinessProbe";
+import { failsStandby } from "../../../cluster/readinessProbe.ts";
 
 /** Matches a script that tests whether the pod's name has ordinal 0, which suggests that it acts only on the first server. */
 export const FIRST_ONLY = /(?:hostname|pod_name)\b.*(?:-0\b|(?:=|-eq|-ne)\s*["']?0\b)|\*-0\)/i;

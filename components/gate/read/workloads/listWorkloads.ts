@@ -1,7 +1,7 @@
 // Turns the objects that run pods into one list, in which each workload appears once.
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
-import { PAUSED_ANNOTATION } from "../../../release/release";
-import { jobView } from "./readJobs";
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import { PAUSED_ANNOTATION } from "../../../release/release.ts";
+import { jobView } from "./readJobs.ts";
 
 /** The kinds that run pods, each with its API. */
 export const WORKLOAD_APIS: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
-import { FIELD_MANAGER } from "../../../cluster/kubeClient";
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields.ts";
+import { FIELD_MANAGER } from "../../../cluster/kubeClient.ts";
 
 /** The facts about a Job or CronJob that the checks need, such as whether it is still active. */
 export interface JobView {

@@ -1,10 +1,10 @@
 // Collects what the containers of a pod run: their commands, hooks, mounted scripts and variables.
 import { posix } from "node:path";
-import { at, listAt, textAt, textsAt } from "../../../cluster/fields";
-import { serverContainer } from "../../../cluster/serverContainer";
-import { clean } from "../../../text/text";
-import { isUnsealTool, type Script } from "./scriptActions";
-import { ANY, CLI_ADDRESSES } from "./scriptTargets";
+import { at, listAt, textAt, textsAt } from "../../../cluster/fields.ts";
+import { serverContainer } from "../../../cluster/serverContainer.ts";
+import { clean } from "../../../text/text.ts";
+import { isUnsealTool, type Script } from "./scriptActions.ts";
+import { ANY, CLI_ADDRESSES } from "./scriptTargets.ts";
 
 type Texts = Readonly<Record<string, string>>;
 

@@ -1,20 +1,20 @@
 // Finds the workloads that unseal or initialise the server, in every namespace that the user may read. The same search
 // shows whether any of them takes snapshots.
-import { at, labelsAt, nameOf, textAt } from "../../../cluster/fields";
-import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
-import type { KubeObject } from "../../../cluster/kubeObject";
-import { clean } from "../../../text/text";
-import { appliedByHelm } from "../../../release/record/appliedByHelm";
-import { objectsOf } from "../../../release/record/manifestObjects";
-import { findRelease } from "../../../release/releaseReader";
-import { mapObserved, valueOr, type Observed } from "../observed";
-import type { Reader } from "../reader";
-import { listWorkloads, WORKLOAD_APIS, type Listed, type Workload } from "./listWorkloads";
-import { dataIn, readScripts, readVariables, type ReadData } from "./readScripts";
-import { takesSnapshot } from "./readJobs";
-import { initialises, savesSnapshots, unseals } from "./scriptActions";
-import { hasLiteralAddress, targetOf, type Target } from "./scriptTargets";
-import { serverNames, type ServerNames } from "./serverNames";
+import { at, labelsAt, nameOf, textAt } from "../../../cluster/fields.ts";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient.ts";
+import type { KubeObject } from "../../../cluster/kubeObject.ts";
+import { clean } from "../../../text/text.ts";
+import { appliedByHelm } from "../../../release/record/appliedByHelm.ts";
+import { objectsOf } from "../../../release/record/manifestObjects.ts";
+import { findRelease } from "../../../release/releaseReader.ts";
+import { mapObserved, valueOr, type Observed } from "../observed.ts";
+import type { Reader } from "../reader.ts";
+import { listWorkloads, WORKLOAD_APIS, type Listed, type Workload } from "./listWorkloads.ts";
+import { dataIn, readScripts, readVariables, type ReadData } from "./readScripts.ts";
+import { takesSnapshot } from "./readJobs.ts";
+import { initialises, savesSnapshots, unseals } from "./scriptActions.ts";
+import { hasLiteralAddress, targetOf, type Target } from "./scriptTargets.ts";
+import { serverNames, type ServerNames } from "./serverNames.ts";
 
 /** A container that unseals or initialises a server. Its script is not kept, because it may contain a key. */
 export interface UnsealerView extends Omit<Workload, "template"> {

@@ -1,5 +1,5 @@
 // Recognises from a container's image and script whether it unseals or initialises OpenBao, or takes snapshots.
-import { takesSnapshot } from "./readJobs";
+import { takesSnapshot } from "./readJobs.ts";
 
 /** What a container runs. The text may contain a key, so it must not be kept or printed. */
 export interface Script {

@@ -1,7 +1,7 @@
 // Works out from a script and its variables which of the servers it addresses.
-import { isUnsealTool, UNSEAL_CALL, type Script } from "./scriptActions";
-import type { Alias, ServerNames } from "./serverNames";
-import { headlessService } from "../../../chart/objects";
+import { isUnsealTool, UNSEAL_CALL, type Script } from "./scriptActions.ts";
+import type { Alias, ServerNames } from "./serverNames.ts";
+import { headlessService } from "../../../chart/objects.ts";
 
 /** How a script reaches the servers. It has only names of the cluster's objects, and no text of the script. */
 export type Target =

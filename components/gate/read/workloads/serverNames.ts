@@ -1,6 +1,6 @@
 // Collects the names and addresses under which a workload can reach the servers.
-import { at, labelsAt, listAt, matches, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields";
-import { chartServices, headlessService } from "../../../chart/objects";
+import { at, labelsAt, listAt, matches, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields.ts";
+import { chartServices, headlessService } from "../../../chart/objects.ts";
 
 export interface ServerNames {
   readonly namespace: string;

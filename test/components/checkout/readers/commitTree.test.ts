@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CommitTree } from "../../../../components/checkout/readers/commitTree";
-import { textAt } from "../../../../components/cluster/fields";
-import { tempFolder } from "../../../support/tempFolder";
+import { CommitTree } from "../../../../components/checkout/readers/commitTree.ts";
+import { textAt } from "../../../../components/cluster/fields.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 /** Commits the text as a file, and returns the YAML documents that are read from that commit. */
 async function documentsOf(text: string): Promise<unknown[]> {

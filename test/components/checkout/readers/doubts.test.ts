@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { findReaders, type ThisCluster } from "../../../../components/checkout/readers/findReaders";
-import { publishForArgoCd } from "../../../../rehearsal/argoCd/gitRepository";
-import { fluxObjects, OWNER } from "../../../../rehearsal/flux/objects";
-import { makePlatformCheckout } from "../../../../rehearsal/source/platformCheckout";
+import { findReaders, type ThisCluster } from "../../../../components/checkout/readers/findReaders.ts";
+import { publishForArgoCd } from "../../../../rehearsal/argoCd/gitRepository.ts";
+import { fluxObjects, OWNER } from "../../../../rehearsal/flux/objects.ts";
+import { makePlatformCheckout } from "../../../../rehearsal/source/platformCheckout.ts";
 import {
   HELM_RELEASE_FILE,
   OVERLAY_FILES,
   VALUES_FILE,
   VARIABLES_FILE,
-} from "../../../../rehearsal/source/platformFiles";
-import { chartFor } from "../../../../rehearsal/source/sourceChart";
+} from "../../../../rehearsal/source/platformFiles.ts";
+import { chartFor } from "../../../../rehearsal/source/sourceChart.ts";
 import {
   application,
   applicationSet,
@@ -23,8 +23,8 @@ import {
   URL,
   VALUES,
   type Files,
-} from "../../../support/fixtures/gitOpsRepository";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../support/fixtures/gitOpsRepository.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const FILE = "charts/openbao/values.yaml";
 const OWN = application("openbao", { path: "charts/openbao" });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { CommitTree } from "../../../../components/checkout/readers/commitTree";
-import { findReaders, type ThisCluster } from "../../../../components/checkout/readers/findReaders";
+import { CommitTree } from "../../../../components/checkout/readers/commitTree.ts";
+import { findReaders, type ThisCluster } from "../../../../components/checkout/readers/findReaders.ts";
 import {
   application,
   applicationSet,
@@ -18,8 +18,8 @@ import {
   URL,
   VALUES,
   type Files,
-} from "../../../support/fixtures/gitOpsRepository";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../support/fixtures/gitOpsRepository.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const FILE = "apps/base/release.yaml";
 const BASE = { [FILE]: RELEASE, ...kustomize("apps/base", ["release.yaml"]) };

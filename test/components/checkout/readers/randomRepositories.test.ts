@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { posix } from "node:path";
 import * as fc from "fast-check";
-import type { ThisCluster } from "../../../../components/checkout/readers/findReaders";
+import type { ThisCluster } from "../../../../components/checkout/readers/findReaders.ts";
 import {
   application,
   flux,
@@ -11,8 +11,8 @@ import {
   readersOf,
   RELEASE,
   type Files,
-} from "../../../support/fixtures/gitOpsRepository";
-import { itInShares } from "../../../support/propertyRuns";
+} from "../../../support/fixtures/gitOpsRepository.ts";
+import { itInShares } from "../../../support/propertyRuns.ts";
 
 const layouts = fc.record({
   /**

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { askForKeyFile } from "../../../../components/cli/init/accessQuestions";
-import type { Discovered } from "../../../../components/cli/init/discover";
-import { answering } from "../../../support/fakes/fakeDialogue";
-import { tempFolder } from "../../../support/tempFolder";
+import { askForKeyFile } from "../../../../components/cli/init/accessQuestions.ts";
+import type { Discovered } from "../../../../components/cli/init/discover.ts";
+import { answering } from "../../../support/fakes/fakeDialogue.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("init's question about a key file", () => {
   const KEY = randomBytes(32).toString("hex");

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { parse } from "yaml";
-import { adoptedStackText } from "../../../../components/cli/init/adoptedStack";
-import { adoptionLines, nextLines } from "../../../../components/cli/init/adoptionText";
-import { discover } from "../../../../components/cli/init/discover";
-import { stackFile, stackValues } from "../../../../components/cli/stackFile";
-import { DELIVERIES } from "../../../../components/config/deliveryConfig";
-import { parseConfig } from "../../../../components/config/readConfig";
-import { SYNC_STATE } from "../../../../components/release/argocd/pinnedRelease";
-import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
-import { settingsSchema, storeSettings } from "../../../../components/run/storedSettings";
-import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import { adoptedStackText } from "../../../../components/cli/init/adoptedStack.ts";
+import { adoptionLines, nextLines } from "../../../../components/cli/init/adoptionText.ts";
+import { discover } from "../../../../components/cli/init/discover.ts";
+import { stackFile, stackValues } from "../../../../components/cli/stackFile.ts";
+import { DELIVERIES } from "../../../../components/config/deliveryConfig.ts";
+import { parseConfig } from "../../../../components/config/readConfig.ts";
+import { SYNC_STATE } from "../../../../components/release/argocd/pinnedRelease.ts";
+import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret.ts";
+import { settingsSchema, storeSettings } from "../../../../components/run/storedSettings.ts";
+import { argocdSource } from "../../../support/fixtures/argocdFixture.ts";
 import {
   configOf,
   LEASE,
@@ -18,7 +18,7 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 import {
   landedWith,
   UNTIL_BACKUP,
@@ -26,9 +26,9 @@ import {
   UNTIL_UNSEAL,
   withJournal,
   type Entries,
-} from "../../../support/fixtures/movedStates";
-import { unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../support/fixtures/movedStates.ts";
+import { unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const JOIN = 'retry_join {\n  leader_api_addr = "http://a:8200"\n}\n';
 const IN_ROLLBACK: Entries = [

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { chooseStackName } from "../../../../components/cli/init/chooseStack";
-import { writeProjectFiles } from "../../../../components/cli/init/project";
-import { stackFile } from "../../../../components/cli/stackFile";
-import { answering } from "../../../support/fakes/fakeDialogue";
-import { tempFolder } from "../../../support/tempFolder";
+import { chooseStackName } from "../../../../components/cli/init/chooseStack.ts";
+import { writeProjectFiles } from "../../../../components/cli/init/project.ts";
+import { stackFile } from "../../../../components/cli/stackFile.ts";
+import { answering } from "../../../support/fakes/fakeDialogue.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("the name of a new stack", () => {
   let folder: string;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { discover } from "../../../../components/cli/init/discover";
-import { findExternalSecrets } from "../../../../components/cli/init/findExternalSecrets";
-import { stackText } from "../../../../components/cli/init/stackText";
-import { at } from "../../../../components/cluster/fields";
-import { helmFixture, NS } from "../../../support/fixtures/gateFixture";
-import { withJournal, UNTIL_STOP } from "../../../support/fixtures/movedStates";
+import { discover } from "../../../../components/cli/init/discover.ts";
+import { findExternalSecrets } from "../../../../components/cli/init/findExternalSecrets.ts";
+import { stackText } from "../../../../components/cli/init/stackText.ts";
+import { at } from "../../../../components/cluster/fields.ts";
+import { helmFixture, NS } from "../../../support/fixtures/gateFixture.ts";
+import { withJournal, UNTIL_STOP } from "../../../support/fixtures/movedStates.ts";
 
 const SERVER = { namespace: "openbao", release: "openbao" };
 const HERE = { server: "http://bao.openbao.svc:8200" };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { initCommand } from "../../../../components/cli/init/initCommand";
-import { restoreConnections, serveCluster } from "../../../support/fakes/servedCluster";
-import { standaloneFixture } from "../../../support/fixtures/gateFixture";
-import { rendered } from "../../../support/fixtures/sickServers";
-import { runInFolder } from "../../../support/runInFolder";
-import { tempFolder } from "../../../support/tempFolder";
+import { initCommand } from "../../../../components/cli/init/initCommand.ts";
+import { restoreConnections, serveCluster } from "../../../support/fakes/servedCluster.ts";
+import { standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
+import { rendered } from "../../../support/fixtures/sickServers.ts";
+import { runInFolder } from "../../../support/runInFolder.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("init for a healthy server that this release does not migrate", () => {
   restoreConnections();

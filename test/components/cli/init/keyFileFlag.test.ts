@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import type { Discovered } from "../../../../components/cli/init/discover";
-import { initCommand } from "../../../../components/cli/init/initCommand";
-import { assertEnoughShares, inspectKeyFile } from "../../../../components/cli/init/keyFileFlag";
-import { tempFolder } from "../../../support/tempFolder";
+import type { Discovered } from "../../../../components/cli/init/discover.ts";
+import { initCommand } from "../../../../components/cli/init/initCommand.ts";
+import { assertEnoughShares, inspectKeyFile } from "../../../../components/cli/init/keyFileFlag.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const KEY = randomBytes(32).toString("hex");
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { chooseNewPassphrase, type InitTerminal } from "../../../../components/cli/init/newPassphrase";
-import { tempFolder } from "../../../support/tempFolder";
+import { chooseNewPassphrase, type InitTerminal } from "../../../../components/cli/init/newPassphrase.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 function terminalThatTypes(typed: string | undefined, isInteractive = true) {
   const [questions, said]: [string[], string[]] = [[], []];

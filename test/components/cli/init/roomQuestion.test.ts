@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { acceptsOneNode } from "../../../../components/cli/init/roomQuestion";
-import { answering } from "../../../support/fakes/fakeDialogue";
-import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
+import { acceptsOneNode } from "../../../../components/cli/init/roomQuestion.ts";
+import { answering } from "../../../support/fakes/fakeDialogue.ts";
+import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
 
 describe("init's question about the number of nodes", () => {
   const config = configOf({ stage: "network" });

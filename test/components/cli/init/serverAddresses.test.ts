@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { readAddressTest } from "../../../../components/cli/init/serverAddresses";
-import { FakeKube } from "../../../support/fakes/fakeKube";
+import { readAddressTest } from "../../../../components/cli/init/serverAddresses.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
 
 const rule = (host: string, name: string, path = "/") => ({
   host,

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { discover } from "../../../../components/cli/init/discover";
-import { stackText, type Answers } from "../../../../components/cli/init/stackText";
-import { stackFile, stackValues } from "../../../../components/cli/stackFile";
-import { parseConfig } from "../../../../components/config/readConfig";
-import { findServers } from "../../../../components/gate/read/server/findServers";
+import { discover } from "../../../../components/cli/init/discover.ts";
+import { stackText, type Answers } from "../../../../components/cli/init/stackText.ts";
+import { stackFile, stackValues } from "../../../../components/cli/stackFile.ts";
+import { parseConfig } from "../../../../components/config/readConfig.ts";
+import { findServers } from "../../../../components/gate/read/server/findServers.ts";
 import {
   base64,
   helmFixture,
@@ -17,13 +17,13 @@ import {
   UNSEAL_KEY,
   type GateFixture,
   configOf,
-} from "../../../support/fixtures/gateFixture";
-import { withShares } from "../../../support/fixtures/movedStates";
-import { tempFolder } from "../../../support/tempFolder";
-import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
-import { argocdSource } from "../../../support/fixtures/argocdFixture";
-import { commandsOf } from "../../../../components/config/remedy";
-import { setConfig } from "../../../../components/config/commands";
+} from "../../../support/fixtures/gateFixture.ts";
+import { withShares } from "../../../support/fixtures/movedStates.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd.ts";
+import { argocdSource } from "../../../support/fixtures/argocdFixture.ts";
+import { commandsOf } from "../../../../components/config/remedy.ts";
+import { setConfig } from "../../../../components/config/commands.ts";
 
 /** Returns the config that init writes for the cluster, parsed as the program parses it. */
 async function configFor(fixture: GateFixture, answers: Answers = {}, context = "eu", stack = "prod") {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { closingLines, runEnding } from "../../../../components/cli/report/lastComparison";
-import type { EntryKind } from "../../../../components/cluster/journal";
+import { closingLines, runEnding } from "../../../../components/cli/report/lastComparison.ts";
+import type { EntryKind } from "../../../../components/cluster/journal.ts";
 
 type Entry = readonly [step: string, kind: EntryKind, observed?: object];
 

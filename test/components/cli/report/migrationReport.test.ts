@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { renderHtml, renderMarkdown } from "../../../../components/cli/report/document";
-import { buildMigrationReport } from "../../../../components/cli/report/migrationReport";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { readJournal } from "../../../../components/cluster/journal";
-import { readOpenTasks } from "../../../../components/gate/status/openTasks";
-import { withChartMonitor } from "../../../support/fixtures/monitors";
-import { programVersion } from "../../../../components/config/programVersion";
+import { renderHtml, renderMarkdown } from "../../../../components/cli/report/document.ts";
+import { buildMigrationReport } from "../../../../components/cli/report/migrationReport.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { readJournal } from "../../../../components/cluster/journal.ts";
+import { readOpenTasks } from "../../../../components/gate/status/openTasks.ts";
+import { withChartMonitor } from "../../../support/fixtures/monitors.ts";
+import { programVersion } from "../../../../components/config/programVersion.ts";
 import {
   configOf,
   NS,
@@ -13,7 +13,7 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 import {
   landed,
   sealedInCutover,
@@ -22,8 +22,8 @@ import {
   UNTIL_UNSEAL,
   withJournal,
   type Entries,
-} from "../../../support/fixtures/movedStates";
-import { UNTIL_RESTART, unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
+} from "../../../support/fixtures/movedStates.ts";
+import { UNTIL_RESTART, unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover.ts";
 
 async function reportOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
   const config = configOf({ stage: "land", context: "eu", ...values });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { findOutages } from "../../../../components/cli/report/outages";
-import type { EntryKind } from "../../../../components/cluster/journal";
+import { findOutages } from "../../../../components/cli/report/outages.ts";
+import type { EntryKind } from "../../../../components/cluster/journal.ts";
 
 type Row = readonly [second: number, run: string, step: string, kind: EntryKind, observed?: object];
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { computeLoss, describeLoss } from "../../../../components/cli/rollback/loss";
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
+import { computeLoss, describeLoss } from "../../../../components/cli/rollback/loss.ts";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
 
 const inventory = (values: Record<string, string>, more: object = {}) =>
   ({

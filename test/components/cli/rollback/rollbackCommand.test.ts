@@ -3,10 +3,10 @@ import {
   parseRollbackArguments,
   refuseUnsupportedMode,
   runRollback,
-} from "../../../../components/cli/rollback/rollbackCommand";
-import type { MigrationConfig } from "../../../../components/config/configSchema";
-import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
-import { FakePulumi } from "../../../support/fakes/fakePulumi";
+} from "../../../../components/cli/rollback/rollbackCommand.ts";
+import type { MigrationConfig } from "../../../../components/config/configSchema.ts";
+import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun.ts";
+import { FakePulumi } from "../../../support/fakes/fakePulumi.ts";
 
 const wanted = (...words: string[]) => parseRollbackArguments(["prod", ...words]);
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
-import { EXIT } from "../../../../components/steps/runStep";
-import { INTERRUPTED } from "../../../../components/cli/terminal";
+import { PROJECT_ROOT } from "../../../../components/config/projectRoot.ts";
+import { EXIT } from "../../../../components/steps/runStep.ts";
+import { INTERRUPTED } from "../../../../components/cli/terminal.ts";
 
 describe("a command that is interrupted", () => {
   for (const [cause, event, trigger, code] of [
@@ -26,7 +26,7 @@ describe("a command that is interrupted", () => {
           require("node:fs").writeSync(1, "aborted: " + signal.aborted);
           return 0;
         });`;
-      const args = ["--require", "./test/support/loadTypeScript.cjs", "-e", script];
+      const args = ["-e", script];
       const options = {
         cwd: PROJECT_ROOT,
         encoding: "utf8",

@@ -1,14 +1,14 @@
 // An in-memory cluster after stage land, for the commands unseal and restart. A deleted pod comes back
 // sealed, with the image of the pod template.
-import { answerStartTests } from "../../../support/fakes/startTests";
-import type { CommandContext } from "../../../../components/cli/commandContext";
-import { Journal } from "../../../../components/cluster/journal";
-import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
-import { conceal } from "../../../../components/openbao/keys/concealed";
-import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
-import type { AnyContext } from "../../../../components/run/step";
-import { intercepted, type FakeServer } from "../../../support/fakes/fakeOpenBao";
-import { logTo } from "../../../support/printed";
+import { answerStartTests } from "../../../support/fakes/startTests.ts";
+import type { CommandContext } from "../../../../components/cli/commandContext.ts";
+import { Journal } from "../../../../components/cluster/journal.ts";
+import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts.ts";
+import { conceal } from "../../../../components/openbao/keys/concealed.ts";
+import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { intercepted, type FakeServer } from "../../../support/fakes/fakeOpenBao.ts";
+import { logTo } from "../../../support/printed.ts";
 import {
   addPod,
   configOf,
@@ -18,10 +18,10 @@ import {
   raftFixture,
   ROOT_TOKEN,
   STATEFUL_SET,
-} from "../../../support/fixtures/gateFixture";
-import { rendered } from "../../../support/fixtures/sickServers";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { underLease } from "../../../../components/access/underLease";
+} from "../../../support/fixtures/gateFixture.ts";
+import { rendered } from "../../../support/fixtures/sickServers.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
 
 export const LANDED = [
   ["resume", "done"],

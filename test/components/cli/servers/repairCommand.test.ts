@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { repair } from "../../../../components/cli/servers/repairCommand";
-import { own } from "../../../../components/config/commands";
-import { diagnose } from "../../../../components/gate/diagnosis/diagnosis";
-import { EXIT } from "../../../../components/steps/runStep";
-import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { refuses } from "../../../support/refuses";
-import { LANDED, OperatedCluster, podPath } from "./operatedCluster";
+import { repair } from "../../../../components/cli/servers/repairCommand.ts";
+import { own } from "../../../../components/config/commands.ts";
+import { diagnose } from "../../../../components/gate/diagnosis/diagnosis.ts";
+import { EXIT } from "../../../../components/steps/runStep.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { LANDED, OperatedCluster, podPath } from "./operatedCluster.ts";
 
 const VERIFIED = ["pause", "unseal-0", "follower-1", "follower-2", "passed-verify"].map(
   (step) => [step, "done"] as const,

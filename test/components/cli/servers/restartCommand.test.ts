@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { restart, type RestartIo } from "../../../../components/cli/servers/restartCommand";
-import { NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { OperatedCluster, podPath } from "./operatedCluster";
-import { withTransitMount } from "../../gate/checks/planted/clientHazards";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { LeaseHeld } from "../../../../components/cluster/lease";
-import { Refused } from "../../../../components/run/step";
-import { EXIT } from "../../../../components/steps/runStep";
+import { restart, type RestartIo } from "../../../../components/cli/servers/restartCommand.ts";
+import { NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { OperatedCluster, podPath } from "./operatedCluster.ts";
+import { withTransitMount } from "../../gate/checks/planted/clientHazards.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { LeaseHeld } from "../../../../components/cluster/lease.ts";
+import { Refused } from "../../../../components/run/step.ts";
+import { EXIT } from "../../../../components/steps/runStep.ts";
 
 const SNAPSHOT = "save openbao-backup.prod.2.4.0.snap";
 const IN_TURN = ["delete 1", "key 1", "delete 2", "key 2", "step-down 0", "delete 0", "key 0"];

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { unseal } from "../../../../components/cli/servers/unsealCommand";
-import { NoKey } from "../../../../components/openbao/keys/keySecret";
-import { EXIT } from "../../../../components/steps/runStep";
-import { JOURNAL, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { LANDED, OperatedCluster, podPath } from "./operatedCluster";
-import { prints } from "../../../support/printed";
-import { refuses } from "../../../support/refuses";
-import { UNTIL_RESTART, withCopy } from "../../../support/fixtures/cutover/unwatchedCutover";
+import { unseal } from "../../../../components/cli/servers/unsealCommand.ts";
+import { NoKey } from "../../../../components/openbao/keys/keySecret.ts";
+import { EXIT } from "../../../../components/steps/runStep.ts";
+import { JOURNAL, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { LANDED, OperatedCluster, podPath } from "./operatedCluster.ts";
+import { prints } from "../../../support/printed.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { UNTIL_RESTART, withCopy } from "../../../support/fixtures/cutover/unwatchedCutover.ts";
 
 function restarted(ordinals = [0, 1, 2], replicas = 3): OperatedCluster {
   const cluster = new OperatedCluster(replicas);

@@ -3,10 +3,10 @@ import { spawn, type ChildProcessWithoutNullStreams as Child } from "node:child_
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
-import { WATCHER_FILE } from "../../../../components/run/unwatched";
-import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
-import { tempFolder } from "../../../support/tempFolder";
+import { PROJECT_ROOT } from "../../../../components/config/projectRoot.ts";
+import { WATCHER_FILE } from "../../../../components/run/unwatched.ts";
+import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 /**
  * A fake Pulumi that writes output until it is interrupted or the watcher file is gone, and records which

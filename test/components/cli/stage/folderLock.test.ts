@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { withFolderLock } from "../../../../components/cli/stage/folderLock";
-import { PLANS, STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
-import { stackFile } from "../../../../components/cli/stackFile";
-import { tempFolder } from "../../../support/tempFolder";
+import { withFolderLock } from "../../../../components/cli/stage/folderLock.ts";
+import { PLANS, STAGE_EXIT } from "../../../../components/cli/stage/stageRun.ts";
+import { stackFile } from "../../../../components/cli/stackFile.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("the lock of a stack in a project's folder", () => {
   let folder: string;

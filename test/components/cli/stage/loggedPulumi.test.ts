@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mock } from "node:test";
-import { runPulumi } from "../../../../components/cli/stage/loggedPulumi";
-import { keepEnvironment } from "../../../support/keptEnvironment";
-import { tempFolder } from "../../../support/tempFolder";
+import { runPulumi } from "../../../../components/cli/stage/loggedPulumi.ts";
+import { keepEnvironment } from "../../../support/keptEnvironment.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("runPulumi", () => {
   keepEnvironment("PULUMI_SKIP_UPDATE_CHECK");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { planMultiStage } from "../../../../components/cli/stage/multiStagePlan";
-import type { Position } from "../../../../components/cli/stage/stageRun";
-import type { Stage } from "../../../../components/config/configSchema";
-import { positionAt } from "../../../support/fakes/fakePulumi";
+import { planMultiStage } from "../../../../components/cli/stage/multiStagePlan.ts";
+import type { Position } from "../../../../components/cli/stage/stageRun.ts";
+import type { Stage } from "../../../../components/config/configSchema.ts";
+import { positionAt } from "../../../support/fakes/fakePulumi.ts";
 
 function planned(stage: Stage, position: Position): string {
   const plan = planMultiStage({ stack: "prod", stage }, position);

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { runMultiStage } from "../../../../components/cli/stage/multiStageRun";
-import type { StageArguments } from "../../../../components/cli/stage/stageArguments";
-import type { Stage } from "../../../../components/config/configSchema";
-import type { Screen } from "../../../../components/gate/approval/boundPlan";
-import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage";
-import { FakePulumi, positionAt } from "../../../support/fakes/fakePulumi";
-import type { Decision } from "../../../../components/gate/approval/decisions";
-import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
+import { runMultiStage } from "../../../../components/cli/stage/multiStageRun.ts";
+import type { StageArguments } from "../../../../components/cli/stage/stageArguments.ts";
+import type { Stage } from "../../../../components/config/configSchema.ts";
+import type { Screen } from "../../../../components/gate/approval/boundPlan.ts";
+import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage.ts";
+import { FakePulumi, positionAt } from "../../../support/fakes/fakePulumi.ts";
+import type { Decision } from "../../../../components/gate/approval/decisions.ts";
+import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun.ts";
 
 const VERIFY: StageArguments = { stack: "prod", stage: "verify", yes: false, json: false, verbose: false };
 const ALL = ["network", "backup", "cutover", "replicas", "verify"];

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { helpLines, Progress } from "../../../../components/cli/stage/progress";
-import { STEP_INPUT } from "../../../../components/run/stepInput";
-import { OUTAGE_BEGINS, OUTAGE_ENDS } from "../../../../components/run/outageNotice";
-import type { MessageKind } from "../../../../components/run/stepEvents";
-import { messageText, StepOutput } from "../../../../components/run/stepOutput";
-import { PLACE } from "../../../support/printed";
-import { kubectl } from "../../../../components/config/commands";
+import { helpLines, Progress } from "../../../../components/cli/stage/progress.ts";
+import { STEP_INPUT } from "../../../../components/run/stepInput.ts";
+import { OUTAGE_BEGINS, OUTAGE_ENDS } from "../../../../components/run/outageNotice.ts";
+import type { MessageKind } from "../../../../components/run/stepEvents.ts";
+import { messageText, StepOutput } from "../../../../components/run/stepOutput.ts";
+import { PLACE } from "../../../support/printed.ts";
+import { kubectl } from "../../../../components/config/commands.ts";
 
 const type = "command:local:Command";
 const urn = `urn:pulumi:prod::p::openbao-migration:steps:MigrationStep$${type}::cutover-stop`;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
-import { createProgressOutput } from "../../../../components/cli/stage/progressOutput";
-import { simulateTime } from "../../../support/simulatedTime";
+import { createProgressOutput } from "../../../../components/cli/stage/progressOutput.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 describe("the progress output of a run without a terminal", () => {
   simulateTime();

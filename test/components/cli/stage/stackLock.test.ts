@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hostname } from "node:os";
-import { isDeadLock, lockAdvice, parseLocks } from "../../../../components/cli/stage/stackLock";
-import { runIdentity } from "../../../../components/cluster/lease";
+import { isDeadLock, lockAdvice, parseLocks } from "../../../../components/cli/stage/stackLock.ts";
+import { runIdentity } from "../../../../components/cluster/lease.ts";
 
 const at = (seconds: number): string => new Date(Date.now() + seconds * 1000).toISOString();
 const LOCK = { url: "file:///state/a.json", host: hostname(), pid: 99999999, time: at(-10) };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createStageIo } from "../../../../components/cli/stage/stageCommand";
-import { tempFolder } from "../../../support/tempFolder";
+import { createStageIo } from "../../../../components/cli/stage/stageCommand.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 function canUndoAlone(delivery: string): boolean {
   const [before, folder] = [process.cwd(), tempFolder("stack")];

@@ -3,10 +3,10 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
-import { askUser, discardTypedAhead, Interrupted } from "../../../../components/cli/terminal";
-import { parseStageArguments, type StageArguments } from "../../../../components/cli/stage/stageArguments";
-import { STAGE_EXIT, PLANS, runStage } from "../../../../components/cli/stage/stageRun";
-import { FakePulumi } from "../../../support/fakes/fakePulumi";
+import { askUser, discardTypedAhead, Interrupted } from "../../../../components/cli/terminal.ts";
+import { parseStageArguments, type StageArguments } from "../../../../components/cli/stage/stageArguments.ts";
+import { STAGE_EXIT, PLANS, runStage } from "../../../../components/cli/stage/stageRun.ts";
+import { FakePulumi } from "../../../support/fakes/fakePulumi.ts";
 
 const WANTED: StageArguments = { stack: "prod", stage: "backup", yes: false, json: false, verbose: false };
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { stepsThatEndOutage, withSettings } from "../../../../components/cli/stage/withoutStack";
-import type { JournalEntry } from "../../../../components/cluster/journal";
-import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
-import { configOf, NS, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+import { stepsThatEndOutage, withSettings } from "../../../../components/cli/stage/withoutStack.ts";
+import type { JournalEntry } from "../../../../components/cluster/journal.ts";
+import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts.ts";
+import { configOf, NS, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
 
 type Row = readonly [step: string, beat: string, observed?: object];
 

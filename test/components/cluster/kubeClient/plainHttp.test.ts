@@ -3,11 +3,11 @@ import { writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { kubeClient, loadKubeConfig } from "../../../../components/cluster/kubeClient";
-import { openPodSocket } from "../../../../components/cluster/podSocket";
-import { keepEnvironment } from "../../../support/keptEnvironment";
-import { tempFolder } from "../../../support/tempFolder";
-import { listen } from "../../../support/cleanUp";
+import { kubeClient, loadKubeConfig } from "../../../../components/cluster/kubeClient.ts";
+import { openPodSocket } from "../../../../components/cluster/podSocket.ts";
+import { keepEnvironment } from "../../../support/keptEnvironment.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { listen } from "../../../support/cleanUp.ts";
 
 describe("a kubeconfig with a plain HTTP address", () => {
   let folder: string;

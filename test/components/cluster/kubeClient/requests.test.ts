@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StepFixture } from "../../../support/fixtures/stepContext";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 describe("the timeout message of a wait for Flux", () => {
   it("names the HelmRelease's conditions without Helm's message, which may quote a secret value", async () => {

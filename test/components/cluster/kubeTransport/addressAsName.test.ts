@@ -3,11 +3,11 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { connect } from "node:net";
 import { pipeline } from "node:stream";
-import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
-import { KubeTransport } from "../../../../components/cluster/kubeTransport";
-import { openPodSocket } from "../../../../components/cluster/podSocket";
-import { listen } from "../../../support/cleanUp";
-import { TestCertificates } from "../../../support/fixtures/testCertificates";
+import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary.ts";
+import { KubeTransport } from "../../../../components/cluster/kubeTransport.ts";
+import { openPodSocket } from "../../../../components/cluster/podSocket.ts";
+import { listen } from "../../../support/cleanUp.ts";
+import { TestCertificates } from "../../../support/fixtures/testCertificates.ts";
 
 describe("an IP address that a certificate must contain", () => {
   const certificates = new TestCertificates();

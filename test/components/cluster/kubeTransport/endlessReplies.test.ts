@@ -2,11 +2,11 @@ import { type Server, createServer } from "node:http";
 import { once } from "node:events";
 import assert from "node:assert/strict";
 import { type AddressInfo, connect } from "node:net";
-import { KubeTransport } from "../../../../components/cluster/kubeTransport";
-import { streamAgent } from "../../../../components/cluster/podSocket";
-import { openBaoOver, OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient";
-import { configOf } from "../../../support/fakes/apiServer";
-import { rejection } from "../../../support/refuses";
+import { KubeTransport } from "../../../../components/cluster/kubeTransport.ts";
+import { streamAgent } from "../../../../components/cluster/podSocket.ts";
+import { openBaoOver, OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient.ts";
+import { configOf } from "../../../support/fakes/apiServer.ts";
+import { rejection } from "../../../support/refuses.ts";
 
 const MIB = 1024 * 1024;
 

@@ -6,14 +6,14 @@ import { createServer as tlsServer } from "node:https";
 import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
-import { kubeClient } from "../../../../components/cluster/kubeClient";
-import { KubeTransport } from "../../../../components/cluster/kubeTransport";
-import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
-import { openPodSocket } from "../../../../components/cluster/podSocket";
-import { configOf, serverOf } from "../../../support/fakes/apiServer";
-import { TestCertificates } from "../../../support/fixtures/testCertificates";
-import { listen } from "../../../support/cleanUp";
-import { tempFolder } from "../../../support/tempFolder";
+import { kubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { KubeTransport } from "../../../../components/cluster/kubeTransport.ts";
+import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary.ts";
+import { openPodSocket } from "../../../../components/cluster/podSocket.ts";
+import { configOf, serverOf } from "../../../support/fakes/apiServer.ts";
+import { TestCertificates } from "../../../support/fixtures/testCertificates.ts";
+import { listen } from "../../../support/cleanUp.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("the Kubernetes client with a proxy-url in the kubeconfig (F11)", () => {
   const through = (server: Server, proxyUrl: string): KubeConfig => {

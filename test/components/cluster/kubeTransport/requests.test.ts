@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import { inspect } from "node:util";
-import { kubeClient } from "../../../../components/cluster/kubeClient";
-import { isTransient, KubeTransport } from "../../../../components/cluster/kubeTransport";
-import { configOf, serverOf } from "../../../support/fakes/apiServer";
-import { listen } from "../../../support/cleanUp";
+import { kubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { isTransient, KubeTransport } from "../../../../components/cluster/kubeTransport.ts";
+import { configOf, serverOf } from "../../../support/fakes/apiServer.ts";
+import { listen } from "../../../support/cleanUp.ts";
 
 function transportTo(server: Server): KubeTransport {
   return new KubeTransport(configOf(server));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { createServer, type ServerResponse } from "node:http";
-import { isTransient, kubeClient, type KubeClient } from "../../../../components/cluster/kubeClient";
-import { KubeTransport } from "../../../../components/cluster/kubeTransport";
-import { configOf } from "../../../support/fakes/apiServer";
-import { listen } from "../../../support/cleanUp";
+import { isTransient, kubeClient, type KubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { KubeTransport } from "../../../../components/cluster/kubeTransport.ts";
+import { configOf } from "../../../support/fakes/apiServer.ts";
+import { listen } from "../../../support/cleanUp.ts";
 
 const PODS = "/api/v1/pods";
 

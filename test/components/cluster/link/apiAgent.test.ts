@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:https";
 import type { Socket } from "node:net";
-import { kubeClient } from "../../../../components/cluster/kubeClient";
-import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
-import { openPodSocket } from "../../../../components/cluster/podSocket";
-import { until } from "../../../../components/run/until";
-import { startSlowLink } from "../../../../rehearsal/cluster/slowLink";
-import { afterTests, listen } from "../../../support/cleanUp";
-import { TestCertificates } from "../../../support/fixtures/testCertificates";
+import { kubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary.ts";
+import { openPodSocket } from "../../../../components/cluster/podSocket.ts";
+import { until } from "../../../../components/run/until.ts";
+import { startSlowLink } from "../../../../rehearsal/cluster/slowLink.ts";
+import { afterTests, listen } from "../../../support/cleanUp.ts";
+import { TestCertificates } from "../../../support/fixtures/testCertificates.ts";
 
 const ROUND_TRIP_MS = 100;
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
-import { kubeClient, type KubeClient } from "../../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { leasePath, withLease } from "../../../../components/cluster/lease";
-import { watchLink } from "../../../../components/cluster/link/leaseProbe";
-import { openBaoAt } from "../../../../components/openbao/openBaoClient";
-import { until } from "../../../../components/run/until";
-import { listen } from "../../../support/cleanUp";
-import { configOf } from "../../../support/fakes/apiServer";
+import { kubeClient, type KubeClient } from "../../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { leasePath, withLease } from "../../../../components/cluster/lease.ts";
+import { watchLink } from "../../../../components/cluster/link/leaseProbe.ts";
+import { openBaoAt } from "../../../../components/openbao/openBaoClient.ts";
+import { until } from "../../../../components/run/until.ts";
+import { listen } from "../../../support/cleanUp.ts";
+import { configOf } from "../../../support/fakes/apiServer.ts";
 
 const JOBS = "/apis/batch/v1/namespaces/n/jobs";
 const JOB = `${JOBS}/a`;

@@ -2,14 +2,14 @@
 // at most ten times (maxRetries in rest/request.go).
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { underLease } from "../../../../components/access/underLease";
-import { kubeClient, KubeError, type KubeClient } from "../../../../components/cluster/kubeClient";
-import { followRetryAfter } from "../../../../components/cluster/link/retryAfter";
-import { observe } from "../../../../components/gate/read/observed";
-import { afterTests, listen } from "../../../support/cleanUp";
-import { configOf } from "../../../support/fakes/apiServer";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { withSimulatedTime } from "../../../support/simulatedTime";
+import { underLease } from "../../../../components/access/underLease.ts";
+import { kubeClient, KubeError, type KubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { followRetryAfter } from "../../../../components/cluster/link/retryAfter.ts";
+import { observe } from "../../../../components/gate/read/observed.ts";
+import { afterTests, listen } from "../../../support/cleanUp.ts";
+import { configOf } from "../../../support/fakes/apiServer.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { withSimulatedTime } from "../../../support/simulatedTime.ts";
 
 async function busyServer(refusals: number, status = 429, retryAfter = "0") {
   const seen = { requests: 0 };

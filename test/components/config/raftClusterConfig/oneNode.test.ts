@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { landPlan } from "../../../../components/checkout/landPlan";
-import { chartConfig } from "../../../../components/openbao/config/chartConfig";
-import { observedStage } from "../../../../components/gate/derived/progress";
-import { blocks } from "../../../../components/gate/report";
-import { stepsForConfig } from "../../../../components/run/plan";
-import { alertRules } from "../../../../components/stages/resources/alertRules";
-import { ReplicasStage } from "../../../../components/stages/replicasStage";
-import { soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { recordResources } from "../../../support/program/recordResources";
+import { landPlan } from "../../../../components/checkout/landPlan.ts";
+import { chartConfig } from "../../../../components/openbao/config/chartConfig.ts";
+import { observedStage } from "../../../../components/gate/derived/progress.ts";
+import { blocks } from "../../../../components/gate/report.ts";
+import { stepsForConfig } from "../../../../components/run/plan.ts";
+import { alertRules } from "../../../../components/stages/resources/alertRules.ts";
+import { ReplicasStage } from "../../../../components/stages/replicasStage.ts";
+import { soleRaftFixture } from "../../../support/fixtures/carryFixtures.ts";
+import { recordResources } from "../../../support/program/recordResources.ts";
 import {
   configOf,
   JOURNAL,
   journalOf,
   raftFixture,
   standaloneFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 
 const config = configOf({
   stage: "land",

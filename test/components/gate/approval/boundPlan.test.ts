@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { printed } from "../../../support/printed";
+import { printed } from "../../../support/printed.ts";
 import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bindPlan, readBoundPlan } from "../../../../components/gate/approval/boundPlan";
-import type { Gate } from "../../../../components/gate/evaluate";
-import { factDifferences, previewedState } from "../../../../components/gate/approval/previewedState";
-import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
+import { bindPlan, readBoundPlan } from "../../../../components/gate/approval/boundPlan.ts";
+import type { Gate } from "../../../../components/gate/evaluate.ts";
+import { factDifferences, previewedState } from "../../../../components/gate/approval/previewedState.ts";
+import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan.ts";
 import {
   configOf,
   NS,
@@ -19,8 +19,8 @@ import {
   STATEFUL_SET,
   UNSEAL_KEY,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../support/fixtures/gateFixture.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}): Promise<Gate> {
   return fixture.gate(configOf(values));

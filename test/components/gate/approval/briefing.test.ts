@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
-import { briefingOf } from "../../../../components/gate/approval/briefing";
+import { briefingOf } from "../../../../components/gate/approval/briefing.ts";
 import {
   configOf,
   raftFixture,
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 import {
   APPLICATION,
   application,
   externalSource,
   withRaftValues,
-} from "../../../support/fixtures/externalFixture";
+} from "../../../support/fixtures/externalFixture.ts";
 import {
   landedWith,
   UNTIL_BACKUP,
   UNTIL_UNSEAL,
   withJournal,
   withShares,
-} from "../../../support/fixtures/movedStates";
-import { UNWATCHED, unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
-import { hooked } from "../checks/planted/raftHazards";
-import { configDiff, readChanges } from "../../../../components/gate/approval/plannedChanges";
+} from "../../../support/fixtures/movedStates.ts";
+import { UNWATCHED, unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover.ts";
+import { hooked } from "../checks/planted/raftHazards.ts";
+import { configDiff, readChanges } from "../../../../components/gate/approval/plannedChanges.ts";
 
 async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
   const config = configOf(values);

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { decisionsOf } from "../../../../components/gate/approval/decisions";
-import { runGate } from "../../../../components/gate/gate";
-import { blocks } from "../../../../components/gate/report";
+import { decisionsOf } from "../../../../components/gate/approval/decisions.ts";
+import { runGate } from "../../../../components/gate/gate.ts";
+import { blocks } from "../../../../components/gate/report.ts";
 import {
   configOf,
   raftFixture,
   SECRET,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { REHEARSAL_LABEL } from "../../../../components/run/evidence/rehearsalLabel";
+} from "../../../support/fixtures/gateFixture.ts";
+import { REHEARSAL_LABEL } from "../../../../components/run/evidence/rehearsalLabel.ts";
 
 const PRODUCTION = { stage: "verify", rehearsal: { throwAway: false } };
 

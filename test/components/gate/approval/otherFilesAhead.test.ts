@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { briefingOf } from "../../../../components/gate/approval/briefing";
-import { formatReport } from "../../../../components/gate/report";
+import { briefingOf } from "../../../../components/gate/approval/briefing.ts";
+import { formatReport } from "../../../../components/gate/report.ts";
 import {
   configOf,
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { withJournal } from "../../../support/fixtures/movedStates";
+} from "../../../support/fixtures/gateFixture.ts";
+import { withJournal } from "../../../support/fixtures/movedStates.ts";
 
 const otherFiles = { data: { count: 1, first: [{ name: "logs/", kind: "other" }] } };
 

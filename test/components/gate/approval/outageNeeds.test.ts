@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
-import { outageNeeds } from "../../../../components/gate/approval/outageNeeds";
+import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary.ts";
+import { outageNeeds } from "../../../../components/gate/approval/outageNeeds.ts";
 import {
   configOf,
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 
 const INGRESS = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/openbao";
 

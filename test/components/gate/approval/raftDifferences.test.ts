@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
-import { briefingOf } from "../../../../components/gate/approval/briefing";
+import { briefingOf } from "../../../../components/gate/approval/briefing.ts";
 import {
   differenceLines,
   differencesAhead,
   storeFactsIn,
-} from "../../../../components/gate/approval/raftDifferences";
-import { notKnown } from "../../../../components/gate/read/observed";
-import { blocks, formatReport, reportJson } from "../../../../components/gate/report";
-import type { Difference } from "../../../../components/openbao/differences/differences";
+} from "../../../../components/gate/approval/raftDifferences.ts";
+import { notKnown } from "../../../../components/gate/read/observed.ts";
+import { blocks, formatReport, reportJson } from "../../../../components/gate/report.ts";
+import type { Difference } from "../../../../components/openbao/differences/differences.ts";
 import {
   configOf,
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { withJournal } from "../../../support/fixtures/movedStates";
-import { withSecondFile, withTransitMount } from "../checks/planted/clientHazards";
-import { readChanges } from "../../../../components/gate/approval/plannedChanges";
+} from "../../../support/fixtures/gateFixture.ts";
+import { withJournal } from "../../../support/fixtures/movedStates.ts";
+import { withSecondFile, withTransitMount } from "../checks/planted/clientHazards.ts";
+import { readChanges } from "../../../../components/gate/approval/plannedChanges.ts";
 
 const flat = (text: string | readonly string[]) => [text].flat().join(" ").replace(/\s+/g, " ");
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import type { Screen } from "../../../../components/gate/approval/boundPlan";
-import { screenOf } from "../../../../components/gate/approval/screen";
-import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage";
-import { runGate } from "../../../../components/gate/gate";
-import { placeOf, statusOf } from "../../../../components/gate/status/status";
-import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
-import { keepEnvironment } from "../../../support/keptEnvironment";
+import type { Screen } from "../../../../components/gate/approval/boundPlan.ts";
+import { screenOf } from "../../../../components/gate/approval/screen.ts";
+import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage.ts";
+import { runGate } from "../../../../components/gate/gate.ts";
+import { placeOf, statusOf } from "../../../../components/gate/status/status.ts";
+import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { keepEnvironment } from "../../../support/keptEnvironment.ts";
 
 const TARGET = { stack: "prod", context: "eu" };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { briefingOf } from "../../../../components/gate/approval/briefing";
-import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
-import { withJournal } from "../../../support/fixtures/movedStates";
+import { briefingOf } from "../../../../components/gate/approval/briefing.ts";
+import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
+import { withJournal } from "../../../support/fixtures/movedStates.ts";
 
 async function questionAfter(trial: Record<string, unknown>): Promise<string> {
   const config = configOf({ stage: "cutover" });

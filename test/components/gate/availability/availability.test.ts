@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { statusJson } from "../../../../components/gate/status/status";
-import { statusLines } from "../../../../components/gate/status/statusText";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { statusJson } from "../../../../components/gate/status/status.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
 import {
   BATCH,
   configOf,
@@ -11,9 +11,9 @@ import {
   STATEFUL_SET,
   withServices,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { sealed } from "../../../support/fixtures/movedStates";
-import { withLog } from "../diagnosis/realLogs";
+} from "../../../support/fixtures/gateFixture.ts";
+import { sealed } from "../../../support/fixtures/movedStates.ts";
+import { withLog } from "../diagnosis/realLogs.ts";
 
 const NOT_READY = { status: { conditions: [] } };
 const WEAK_PROBE = { httpGet: { path: "/v1/sys/health?standbyok=true&sealedcode=204" } };

@@ -5,8 +5,8 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   withServices,
-} from "../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../support/gate/gateRow";
+} from "../../../support/fixtures/gateFixture.ts";
+import { gateFindings, gateRow } from "../../../support/gate/gateRow.ts";
 
 const withProbe = (probe?: object | null) => withServices(standaloneFixture(), true, probe);
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { lastScreen } from "../../../../components/cli/stage/lastScreen";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { staleReadsOf } from "../../../../components/gate/availability/staleReads";
-import { statusJson } from "../../../../components/gate/status/status";
-import { statusLines } from "../../../../components/gate/status/statusText";
+import { lastScreen } from "../../../../components/cli/stage/lastScreen.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { staleReadsOf } from "../../../../components/gate/availability/staleReads.ts";
+import { statusJson } from "../../../../components/gate/status/status.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
 import {
   configOf,
   NS,
@@ -11,10 +11,10 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { rendered } from "../../../support/fixtures/sickServers";
-import { printed } from "../../../support/printed";
-import { withSecondFile } from "../checks/planted/clientHazards";
+} from "../../../support/fixtures/gateFixture.ts";
+import { rendered } from "../../../support/fixtures/sickServers.ts";
+import { printed } from "../../../support/printed.ts";
+import { withSecondFile } from "../checks/planted/clientHazards.ts";
 
 const LINE = "disable_standby_reads = true";
 

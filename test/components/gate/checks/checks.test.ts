@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { checks } from "../../../../components/gate/checks/checks";
-import { evaluate } from "../../../../components/gate/evaluate";
-import { blocks, type GateReport } from "../../../../components/gate/report";
-import type { ClusterState } from "../../../../components/gate/read/clusterState";
-import { server, template } from "./planted/hazardParts";
-import { plantedHazards } from "./planted/plantedHazards";
-import type { PlantedHazard } from "./planted/plantedHazard";
+import { checks } from "../../../../components/gate/checks/checks.ts";
+import { evaluate } from "../../../../components/gate/evaluate.ts";
+import { blocks, type GateReport } from "../../../../components/gate/report.ts";
+import type { ClusterState } from "../../../../components/gate/read/clusterState.ts";
+import { server, template } from "./planted/hazardParts.ts";
+import { plantedHazards } from "./planted/plantedHazards.ts";
+import type { PlantedHazard } from "./planted/plantedHazard.ts";
 import {
   configOf,
   LEASE,
@@ -17,10 +17,10 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { resolveRemedy } from "../../../../components/gate/checks/check";
-import { fluxFacts } from "../../../../components/release/flux/fluxFacts";
-import { printed } from "../../../support/printed";
+} from "../../../support/fixtures/gateFixture.ts";
+import { resolveRemedy } from "../../../../components/gate/checks/check.ts";
+import { fluxFacts } from "../../../../components/release/flux/fluxFacts.ts";
+import { printed } from "../../../support/printed.ts";
 
 /**
  * This config makes every check apply, except those in `onDisk`. Those need a Git checkout, and are tested in

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { formatReport } from "../../../../components/gate/report";
-import { FakeHelm } from "../../../support/fakes/fakeHelm";
-import { configOf, helmFixture } from "../../../support/fixtures/gateFixture";
+import { formatReport } from "../../../../components/gate/report.ts";
+import { FakeHelm } from "../../../support/fakes/fakeHelm.ts";
+import { configOf, helmFixture } from "../../../support/fixtures/gateFixture.ts";
 
 describe("the check helm-renders-same", () => {
   let helm: FakeHelm;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { Row } from "../../../../components/gate/checks/check";
-import { editChecks } from "../../../../components/gate/checks/editChecks";
-import { uiService } from "../../../support/fixtures/editedRelease";
-import { externalSource } from "../../../support/fixtures/externalFixture";
-import { configOf, helmFixture, NS, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
+import type { Row } from "../../../../components/gate/checks/check.ts";
+import { editChecks } from "../../../../components/gate/checks/editChecks.ts";
+import { uiService } from "../../../support/fixtures/editedRelease.ts";
+import { externalSource } from "../../../support/fixtures/externalFixture.ts";
+import { configOf, helmFixture, NS, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease.ts";
 
 const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "own" } };
 const manifestOf = (...objects: object[]): string =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { configOf, raftFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { withTransitMount } from "./planted/clientHazards";
+import { configOf, raftFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { soleRaftFixture } from "../../../support/fixtures/carryFixtures.ts";
+import { withTransitMount } from "./planted/clientHazards.ts";
 
 async function outcomeOf(fixture: GateFixture, values: Record<string, unknown>): Promise<string | undefined> {
   const { rows } = (await withTransitMount(fixture).gate(configOf(values))).report;

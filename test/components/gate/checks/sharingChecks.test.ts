@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { stringify } from "yaml";
-import { parseConfig } from "../../../../components/config/readConfig";
-import { decisionsOf } from "../../../../components/gate/approval/decisions";
-import { patchChecks } from "../../../../components/gate/checks/git/patchChecks";
-import { sharingChecks } from "../../../../components/gate/checks/git/sharingChecks";
-import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
-import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import { parseConfig } from "../../../../components/config/readConfig.ts";
+import { decisionsOf } from "../../../../components/gate/approval/decisions.ts";
+import { patchChecks } from "../../../../components/gate/checks/git/patchChecks.ts";
+import { sharingChecks } from "../../../../components/gate/checks/git/sharingChecks.ts";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd.ts";
+import { argocdSource } from "../../../support/fixtures/argocdFixture.ts";
 import {
   configOf,
   helmFixture,
@@ -16,9 +16,9 @@ import {
   RELEASE,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { BASE, fluxKustomization, overlayRepository } from "../../../support/fixtures/overlayRepository";
-import { printed } from "../../../support/printed";
+} from "../../../support/fixtures/gateFixture.ts";
+import { BASE, fluxKustomization, overlayRepository } from "../../../support/fixtures/overlayRepository.ts";
+import { printed } from "../../../support/printed.ts";
 
 type Files = Record<string, string | undefined>;
 

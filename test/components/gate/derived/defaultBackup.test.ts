@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { runGate } from "../../../../components/gate/gate";
-import { configOf, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { sealedInCutover, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates";
+import { runGate } from "../../../../components/gate/gate.ts";
+import { configOf, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { soleRaftFixture } from "../../../support/fixtures/carryFixtures.ts";
+import { sealedInCutover, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates.ts";
 
 const FILE = "openbao-backup.openbao-0a1b2c3d.tar.gz";
 

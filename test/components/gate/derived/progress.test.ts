@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { KubeClient } from "../../../../components/cluster/kubeClient";
-import { readLiveConfig } from "../../../../components/stages/liveConfig";
+import type { KubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { readLiveConfig } from "../../../../components/stages/liveConfig.ts";
 import {
   configOf,
   JOURNAL,
@@ -13,7 +13,7 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 
 const RAFT = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
 const PAUSED = { metadata: { annotations: { "openbao-raft-migration/paused": "me" } } };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { briefingOf } from "../../../../components/gate/approval/briefing";
-import { readChanges } from "../../../../components/gate/approval/plannedChanges";
-import { restartServer } from "../../../../components/gate/checks/shared/remedyParts";
-import { statusLines } from "../../../../components/gate/status/statusText";
-import { NONE, rendered, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { briefingOf } from "../../../../components/gate/approval/briefing.ts";
+import { readChanges } from "../../../../components/gate/approval/plannedChanges.ts";
+import { restartServer } from "../../../../components/gate/checks/shared/remedyParts.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
+import { NONE, rendered, soleRaftFixture } from "../../../support/fixtures/carryFixtures.ts";
 import {
   configOf,
   JOURNAL,
@@ -13,10 +13,10 @@ import {
   RELEASE,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { outdated } from "../../../support/fixtures/sickServers";
-import { printed } from "../../../support/printed";
-import { withTransitMount } from "../checks/planted/clientHazards";
+} from "../../../support/fixtures/gateFixture.ts";
+import { outdated } from "../../../support/fixtures/sickServers.ts";
+import { printed } from "../../../support/printed.ts";
+import { withTransitMount } from "../checks/planted/clientHazards.ts";
 
 const CONFIG = configOf(NONE);
 const nodeConfig = (storage = "", rest = "") =>

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseConfig } from "../../../../config";
-import { blocks, formatReport, type GateReport } from "../../../../components/gate/report";
-import { trialConfig } from "../../../../components/openbao/config/loopbackConfig";
-import { raftConfig } from "../../../../components/openbao/config/raftConfig";
-import { containsCredential } from "../../../../components/openbao/config/targetValues";
-import { NONE, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { keyShares } from "../../../support/fixtures/sharedSeal";
+import { parseConfig } from "../../../../config.ts";
+import { blocks, formatReport, type GateReport } from "../../../../components/gate/report.ts";
+import { trialConfig } from "../../../../components/openbao/config/loopbackConfig.ts";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
+import { containsCredential } from "../../../../components/openbao/config/targetValues.ts";
+import { NONE, soleRaftFixture } from "../../../support/fixtures/carryFixtures.ts";
+import { keyShares } from "../../../support/fixtures/sharedSeal.ts";
 import {
   base64,
   configOf,
@@ -17,8 +17,8 @@ import {
   standaloneFixture,
   UNSEAL_KEY,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../support/fixtures/gateFixture.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const AUTO = { type: "awskms", recovery_seal: true, t: 3, n: 5 };
 

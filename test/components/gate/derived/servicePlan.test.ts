@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { plannedServiceValues } from "../../../../components/gate/derived/servicePlan";
-import { SERVICE_VALUES } from "../../../../components/release/values/serviceValues";
-import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
-import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import { plannedServiceValues } from "../../../../components/gate/derived/servicePlan.ts";
+import { SERVICE_VALUES } from "../../../../components/release/values/serviceValues.ts";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd.ts";
+import { argocdSource } from "../../../support/fixtures/argocdFixture.ts";
 import {
   BATCH,
   configOf,
@@ -13,10 +13,10 @@ import {
   RELEASE,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
-import { withJournal } from "../../../support/fixtures/movedStates";
-import { readChanges } from "../../../../components/gate/approval/plannedChanges";
+} from "../../../support/fixtures/gateFixture.ts";
+import { LandingCheckout } from "../../../support/fixtures/landingCheckout.ts";
+import { withJournal } from "../../../support/fixtures/movedStates.ts";
+import { readChanges } from "../../../../components/gate/approval/plannedChanges.ts";
 
 const [MAIN, UI] = SERVICE_VALUES;
 const ON = { publishNotReadyAddresses: true };

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { servicesOfUnsealers } from "../../../../components/gate/derived/unsealers";
+import { servicesOfUnsealers } from "../../../../components/gate/derived/unsealers.ts";
 import {
   BATCH,
   configOf,
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { job } from "../checks/planted/hazardParts";
+} from "../../../support/fixtures/gateFixture.ts";
+import { job } from "../checks/planted/hazardParts.ts";
 
 const servicesIn = async (fixture: GateFixture, config = configOf({})) =>
   servicesOfUnsealers(await fixture.readState(config), config);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { helmFixture } from "../../../support/fixtures/gateFixture";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { crashing, outdated } from "../../../support/fixtures/sickServers";
-import { NEW_ON_FILES, OLD, rollBackTo, shown, updated } from "../../../support/fixtures/updatedServers";
+import { helmFixture } from "../../../support/fixtures/gateFixture.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { crashing, outdated } from "../../../support/fixtures/sickServers.ts";
+import { NEW_ON_FILES, OLD, rollBackTo, shown, updated } from "../../../support/fixtures/updatedServers.ts";
 
 const CAUSES = [
   ["too little memory", /more memory than its limit/, "", "OOMKilled"],

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { GateFixture } from "../../../support/fixtures/gateFixture";
-import { firstServerCheck, LOGS, screenOf, threeVoters, withLog } from "./realLogs";
+import type { GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { firstServerCheck, LOGS, screenOf, threeVoters, withLog } from "./realLogs.ts";
 
 /** Three unsealed servers, of which openbao-1 is active if there is a leader. */
 function unsealed(hasLeader: boolean): GateFixture {

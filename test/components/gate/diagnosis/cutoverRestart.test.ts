@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { blocks, formatReport } from "../../../../components/gate/report";
-import { statusLines } from "../../../../components/gate/status/statusText";
-import { configOf, LEASE, STATEFUL_SET, type GateFixture, NS } from "../../../support/fixtures/gateFixture";
-import { withJournal } from "../../../support/fixtures/movedStates";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { blocks, formatReport } from "../../../../components/gate/report.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
+import { configOf, LEASE, STATEFUL_SET, type GateFixture, NS } from "../../../support/fixtures/gateFixture.ts";
+import { withJournal } from "../../../support/fixtures/movedStates.ts";
 import {
   UNTIL_RESTART,
   UNWATCHED,
   unwatchedCutover,
-} from "../../../support/fixtures/cutover/unwatchedCutover";
-import { gateRow } from "../../../support/gate/gateRow";
+} from "../../../support/fixtures/cutover/unwatchedCutover.ts";
+import { gateRow } from "../../../support/gate/gateRow.ts";
 
 async function statusIn(fixture: GateFixture) {
   const status = await readStatus(configOf(), fixture.access, "prod");

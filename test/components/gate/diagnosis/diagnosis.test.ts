@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
-import { discover } from "../../../../components/cli/init/discover";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { commandLine } from "../../../../components/config/commands";
-import { commandsOf } from "../../../../components/config/remedy";
-import { diagnosePod } from "../../../../components/gate/diagnosis/podDiagnosis";
-import { NoCaCertificate } from "../../../../components/openbao/podTrust";
-import { NoAnswer } from "../../../../components/openbao/openBaoClient";
-import { FENCE_TEXT } from "../../../../components/jobs/stepJobs";
-import { evaluate } from "../../../../components/gate/evaluate";
-import { findingLines, problemCount } from "../../../../components/gate/findingLines";
-import { readClusterState } from "../../../../components/gate/read/clusterState";
-import { blocks, formatReport } from "../../../../components/gate/report";
-import { unsealMethodIn } from "../../../../components/gate/derived/seal";
+import { discover } from "../../../../components/cli/init/discover.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { commandLine } from "../../../../components/config/commands.ts";
+import { commandsOf } from "../../../../components/config/remedy.ts";
+import { diagnosePod } from "../../../../components/gate/diagnosis/podDiagnosis.ts";
+import { NoCaCertificate } from "../../../../components/openbao/podTrust.ts";
+import { NoAnswer } from "../../../../components/openbao/openBaoClient.ts";
+import { FENCE_TEXT } from "../../../../components/jobs/stepJobs.ts";
+import { evaluate } from "../../../../components/gate/evaluate.ts";
+import { findingLines, problemCount } from "../../../../components/gate/findingLines.ts";
+import { readClusterState } from "../../../../components/gate/read/clusterState.ts";
+import { blocks, formatReport } from "../../../../components/gate/report.ts";
+import { unsealMethodIn } from "../../../../components/gate/derived/seal.ts";
 import {
   configOf,
   helmFixture,
@@ -22,7 +22,7 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 import {
   landed,
   landedWith,
@@ -30,9 +30,9 @@ import {
   UNTIL_BACKUP,
   UNTIL_STOP,
   withJournal,
-} from "../../../support/fixtures/movedStates";
-import { crashing, empty, outdated, rendered, silent } from "../../../support/fixtures/sickServers";
-import { LOOK_AT_VOLUME } from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/movedStates.ts";
+import { crashing, empty, outdated, rendered, silent } from "../../../support/fixtures/sickServers.ts";
+import { LOOK_AT_VOLUME } from "../../../support/fixtures/updatedServers.ts";
 
 const PLACE = { stack: "prod", namespace: "openbao", installed: false };
 const HELM = { delivery: "helm" };

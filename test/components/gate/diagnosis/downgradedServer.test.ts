@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { helmFixture, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { crashing, outdated } from "../../../support/fixtures/sickServers";
+import { helmFixture, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { crashing, outdated } from "../../../support/fixtures/sickServers.ts";
 import {
   DELETE,
   NEW_ON_FILES,
@@ -15,7 +15,7 @@ import {
   STATUS,
   updated,
   type Version,
-} from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/updatedServers.ts";
 
 const NEW_ON_RAFT: Version = ["2.7.3", "raft"];
 const OLD_ON_RAFT: Version = ["2.6.6", "raft"];

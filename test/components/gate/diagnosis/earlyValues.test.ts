@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../../components/cli/statusCommand";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
 import {
   activeEndpoints,
   askedSource,
   externalSource,
   withRaftValues,
-} from "../../../support/fixtures/externalFixture";
-import { addPod, configOf } from "../../../support/fixtures/gateFixture";
-import { UNTIL_BACKUP, withJournal, type Entries } from "../../../support/fixtures/movedStates";
-import { crashing, empty, rendered } from "../../../support/fixtures/sickServers";
-import { DELETE, shown, STATUS } from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/externalFixture.ts";
+import { addPod, configOf } from "../../../support/fixtures/gateFixture.ts";
+import { UNTIL_BACKUP, withJournal, type Entries } from "../../../support/fixtures/movedStates.ts";
+import { crashing, empty, rendered } from "../../../support/fixtures/sickServers.ts";
+import { DELETE, shown, STATUS } from "../../../support/fixtures/updatedServers.ts";
 
 const EXTERNAL = { delivery: "external", stage: "cutover" };
 const LABEL = "kubectl -n openbao label pod openbao-0 openbao-active=true --overwrite";

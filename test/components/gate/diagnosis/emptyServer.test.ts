@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { helmFixture, NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { landed } from "../../../support/fixtures/movedStates";
-import { empty, outdated } from "../../../support/fixtures/sickServers";
-import { DELETE, LOOK_AT_VOLUME, OLD, shown, updated } from "../../../support/fixtures/updatedServers";
+import { helmFixture, NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { landed } from "../../../support/fixtures/movedStates.ts";
+import { empty, outdated } from "../../../support/fixtures/sickServers.ts";
+import { DELETE, LOOK_AT_VOLUME, OLD, shown, updated } from "../../../support/fixtures/updatedServers.ts";
 
 const LOOK = "kubectl -n openbao get pvc,pv";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { blocks, formatReport } from "../../../../components/gate/report";
-import { statusLines } from "../../../../components/gate/status/statusText";
-import { unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
-import { configOf, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { auditFailure, COMPLETE, STARTING } from "../../../support/fixtures/setupLogs";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { blocks, formatReport } from "../../../../components/gate/report.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
+import { unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover.ts";
+import { configOf, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { auditFailure, COMPLETE, STARTING } from "../../../support/fixtures/setupLogs.ts";
 
 const POD = `${NS}/pods/openbao-0`;
 const LOG = `${POD}/log`;

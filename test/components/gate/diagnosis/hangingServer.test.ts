@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { unseal } from "../../../../components/cli/servers/unsealCommand";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { NoAnswer } from "../../../../components/openbao/openBaoClient";
-import { configOf, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { sealedInCutover, UNTIL_UNSEAL } from "../../../support/fixtures/movedStates";
-import { silent } from "../../../support/fixtures/sickServers";
-import { refuses, rejection } from "../../../support/refuses";
-import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster";
-import { firstServerCheck, LOGS, screenOf, threeVoters, withLog } from "./realLogs";
-import { simulateTime } from "../../../support/simulatedTime";
+import { unseal } from "../../../../components/cli/servers/unsealCommand.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { NoAnswer } from "../../../../components/openbao/openBaoClient.ts";
+import { configOf, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { sealedInCutover, UNTIL_UNSEAL } from "../../../support/fixtures/movedStates.ts";
+import { silent } from "../../../support/fixtures/sickServers.ts";
+import { refuses, rejection } from "../../../support/refuses.ts";
+import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster.ts";
+import { firstServerCheck, LOGS, screenOf, threeVoters, withLog } from "./realLogs.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const STARTED = "2026-11-24T08:00:00Z";
 const LATER = "2026-11-24T08:30:00Z";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { modeOf, raftValues } from "../../../../components/chart/modes";
-import { keepFileStorage } from "../../../../components/gate/diagnosis/keepFileStorage";
-import { merged } from "../../../../components/release/values/mergeValues";
-import { argocdSource } from "../../../support/fixtures/argocdFixture";
-import { externalSource } from "../../../support/fixtures/externalFixture";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { modeOf, raftValues } from "../../../../components/chart/modes.ts";
+import { keepFileStorage } from "../../../../components/gate/diagnosis/keepFileStorage.ts";
+import { merged } from "../../../../components/release/values/mergeValues.ts";
+import { argocdSource } from "../../../support/fixtures/argocdFixture.ts";
+import { externalSource } from "../../../support/fixtures/externalFixture.ts";
 import {
   addPod,
   configOf,
@@ -13,10 +13,10 @@ import {
   RELEASE,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
-import { empty, rendered } from "../../../support/fixtures/sickServers";
-import { DELETE, OLD, rollBackTo, shown, STATUS, updated } from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/gateFixture.ts";
+import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { empty, rendered } from "../../../support/fixtures/sickServers.ts";
+import { DELETE, OLD, rollBackTo, shown, STATUS, updated } from "../../../support/fixtures/updatedServers.ts";
 
 const FLUX_RESCUE = [
   "kubectl -n openbao annotate helmrelease openbao kustomize.toolkit.fluxcd.io/reconcile=disabled --overwrite",

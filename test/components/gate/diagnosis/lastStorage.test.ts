@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { helmFixture, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { crashing, empty } from "../../../support/fixtures/sickServers";
+import { helmFixture, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { crashing, empty } from "../../../support/fixtures/sickServers.ts";
 import {
   emptyOnPebbleDb,
   LOOK_AT_VOLUME,
@@ -14,7 +14,7 @@ import {
   shown,
   updated,
   type Version,
-} from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/updatedServers.ts";
 
 const FLUX = { delivery: "flux" };
 const NAMES_VERSION = /rollback|pin |2\.[46]/;

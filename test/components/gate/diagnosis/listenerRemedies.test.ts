@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { discover } from "../../../../components/cli/init/discover";
-import { UnexpectedReply } from "../../../../components/openbao/openBaoStatus";
-import { LoopbackDenied } from "../../../../components/openbao/podListeners";
-import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { rendered, silent } from "../../../support/fixtures/sickServers";
-import { gateFindings, gateRow } from "../../../support/gate/gateRow";
+import { discover } from "../../../../components/cli/init/discover.ts";
+import { UnexpectedReply } from "../../../../components/openbao/openBaoStatus.ts";
+import { LoopbackDenied } from "../../../../components/openbao/podListeners.ts";
+import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { rendered, silent } from "../../../support/fixtures/sickServers.ts";
+import { gateFindings, gateRow } from "../../../support/gate/gateRow.ts";
 
 const POD = `${NS}/pods/openbao-0`;
 const CONFIG_MAP = `${NS}/configmaps/openbao-config`;

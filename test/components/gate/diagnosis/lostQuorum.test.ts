@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { unseal } from "../../../../components/cli/servers/unsealCommand";
-import { NoAnswer } from "../../../../components/openbao/openBaoClient";
-import { addPod, NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { landedWith } from "../../../support/fixtures/movedStates";
-import { prints } from "../../../support/printed";
-import { podPath, type OperatedCluster } from "../../cli/servers/operatedCluster";
-import { LOGS, screenOf, threeVoters, withLog } from "./realLogs";
+import { unseal } from "../../../../components/cli/servers/unsealCommand.ts";
+import { NoAnswer } from "../../../../components/openbao/openBaoClient.ts";
+import { addPod, NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { landedWith } from "../../../support/fixtures/movedStates.ts";
+import { prints } from "../../../support/printed.ts";
+import { podPath, type OperatedCluster } from "../../cli/servers/operatedCluster.ts";
+import { LOGS, screenOf, threeVoters, withLog } from "./realLogs.ts";
 
 /** A number is the applied index of an unsealed server. "no pod" keeps the claim, and "unbound" has a new one without a volume. */
 type Server =

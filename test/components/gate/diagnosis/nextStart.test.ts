@@ -5,10 +5,10 @@ import {
   NS,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../support/fixtures/movedStates";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { crashing, outdated, silent } from "../../../support/fixtures/sickServers";
+} from "../../../support/fixtures/gateFixture.ts";
+import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { crashing, outdated, silent } from "../../../support/fixtures/sickServers.ts";
 import {
   DELETE,
   emptyOnPebbleDb,
@@ -23,7 +23,7 @@ import {
   STATUS,
   updated,
   type Version,
-} from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/updatedServers.ts";
 
 const POD = `${NS}/pods/openbao-0`;
 

@@ -1,14 +1,14 @@
 // Logs of OpenBao 2.6.2 in the official chart under several faults, and helpers that read such a cluster's
 // status.
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { commandLine } from "../../../../components/config/commands";
-import { commandsOf } from "../../../../components/config/remedy";
-import { evaluate } from "../../../../components/gate/evaluate";
-import { readClusterState } from "../../../../components/gate/read/clusterState";
-import { statusLines } from "../../../../components/gate/status/statusText";
-import { configOf, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { landedWith } from "../../../support/fixtures/movedStates";
-import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { commandLine } from "../../../../components/config/commands.ts";
+import { commandsOf } from "../../../../components/config/remedy.ts";
+import { evaluate } from "../../../../components/gate/evaluate.ts";
+import { readClusterState } from "../../../../components/gate/read/clusterState.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
+import { configOf, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { landedWith } from "../../../support/fixtures/movedStates.ts";
+import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster.ts";
 
 export const LOGS = {
   leaderOfFrozen1: `2026-12-31T15:31:38.215Z [ERROR] storage.raft: failed to heartbeat to: peer=openbao-1.openbao-internal:8201 backoff time=10ms

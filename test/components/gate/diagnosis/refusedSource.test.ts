@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { rehearsalAdvice } from "../../../../components/cli/rehearsalAdvice";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { blocks, formatReport, shortReport } from "../../../../components/gate/report";
-import { statusLines } from "../../../../components/gate/status/statusText";
-import { NONE, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { landed } from "../../../support/fixtures/movedStates";
-import { crashing, empty, rendered } from "../../../support/fixtures/sickServers";
-import { FILES_AT_ROOT, restartedWith, updated, withVolume } from "../../../support/fixtures/updatedServers";
+import { rehearsalAdvice } from "../../../../components/cli/rehearsalAdvice.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { blocks, formatReport, shortReport } from "../../../../components/gate/report.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
+import { NONE, soleRaftFixture } from "../../../support/fixtures/carryFixtures.ts";
+import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { landed } from "../../../support/fixtures/movedStates.ts";
+import { crashing, empty, rendered } from "../../../support/fixtures/sickServers.ts";
+import { FILES_AT_ROOT, restartedWith, updated, withVolume } from "../../../support/fixtures/updatedServers.ts";
 
 function serving(fixture: GateFixture, storage: string, version: string): GateFixture {
   for (const { seal } of Object.values(fixture.servers))

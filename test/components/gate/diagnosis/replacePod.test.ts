@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { helmFixture, NS, STATEFUL_SET, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { crashing, outdated } from "../../../support/fixtures/sickServers";
+import { helmFixture, NS, STATEFUL_SET, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { crashing, outdated } from "../../../support/fixtures/sickServers.ts";
 import {
   DELETE,
   emptyOnPebbleDb,
@@ -11,7 +11,7 @@ import {
   restartedWith,
   shown,
   updated,
-} from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/updatedServers.ts";
 
 const POD = `${NS}/pods/openbao-0`;
 

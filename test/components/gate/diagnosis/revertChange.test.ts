@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../../components/cli/statusCommand";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
 import {
   configOf,
   helmFixture,
@@ -7,11 +7,11 @@ import {
   NS,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { landed, withJournal } from "../../../support/fixtures/movedStates";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { crashing, outdated } from "../../../support/fixtures/sickServers";
+} from "../../../support/fixtures/gateFixture.ts";
+import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { landed, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { crashing, outdated } from "../../../support/fixtures/sickServers.ts";
 import {
   DELETE,
   emptyOnPebbleDb,
@@ -29,7 +29,7 @@ import {
   STATUS,
   updated,
   type Version,
-} from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/updatedServers.ts";
 
 const STATES = {
   pending: (fixture: GateFixture) => outdated(updated(fixture, OLD, ["2.7.3", "file"])),

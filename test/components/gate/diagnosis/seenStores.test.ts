@@ -5,10 +5,10 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
-import { empty, outdated, rendered } from "../../../support/fixtures/sickServers";
+} from "../../../support/fixtures/gateFixture.ts";
+import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { empty, outdated, rendered } from "../../../support/fixtures/sickServers.ts";
 import {
   DELETE,
   emptyOnPebbleDb,
@@ -23,7 +23,7 @@ import {
   updated,
   withVolume,
   type Version,
-} from "../../../support/fixtures/updatedServers";
+} from "../../../support/fixtures/updatedServers.ts";
 
 const MOVED = ["file", "./file"];
 const COPY = [

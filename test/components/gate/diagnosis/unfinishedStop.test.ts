@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { pendingServers, requireOperable } from "../../../../components/cli/servers/unsealPlan";
-import { own } from "../../../../components/config/commands";
-import { commandsOf } from "../../../../components/config/remedy";
-import { unsealCommand } from "../../../../components/gate/diagnosis/remedies";
-import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
-import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
-import { sealed, UNTIL_BACKUP, withJournal, type Entries } from "../../../support/fixtures/movedStates";
-import { rendered } from "../../../support/fixtures/sickServers";
+import { pendingServers, requireOperable } from "../../../../components/cli/servers/unsealPlan.ts";
+import { own } from "../../../../components/config/commands.ts";
+import { commandsOf } from "../../../../components/config/remedy.ts";
+import { unsealCommand } from "../../../../components/gate/diagnosis/remedies.ts";
+import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts.ts";
+import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
+import { sealed, UNTIL_BACKUP, withJournal, type Entries } from "../../../support/fixtures/movedStates.ts";
+import { rendered } from "../../../support/fixtures/sickServers.ts";
 
 function restarted(end: Entries, unseal = "secret") {
   const fixture = sealed(rendered(standaloneFixture(), { storage: "file" }));

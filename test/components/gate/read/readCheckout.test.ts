@@ -1,10 +1,10 @@
 import { writeFileSync, rmSync, symlinkSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
-import { checks } from "../../../../components/gate/checks/checks";
-import { gitTemplate, type Git, gitIn } from "../../../support/fixtures/gitTemplate";
-import { raftFixture, configOf, standaloneFixture, RELEASE, NS } from "../../../support/fixtures/gateFixture";
-import { HELM_RELEASE } from "../../../support/fixtures/platformFiles";
+import { checks } from "../../../../components/gate/checks/checks.ts";
+import { gitTemplate, type Git, gitIn } from "../../../support/fixtures/gitTemplate.ts";
+import { raftFixture, configOf, standaloneFixture, RELEASE, NS } from "../../../support/fixtures/gateFixture.ts";
+import { HELM_RELEASE } from "../../../support/fixtures/platformFiles.ts";
 
 const repository = gitTemplate("gate-checkout", (folder, git) => {
   writeFileSync(join(folder, "release.yaml"), "a: 1\n");

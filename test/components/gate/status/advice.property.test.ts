@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import childProcess from "node:child_process";
 import { mock } from "node:test";
 import * as fc from "fast-check";
-import { parseConfig } from "../../../../components/config/readConfig";
-import { partsOf, type RemedyPart } from "../../../../components/config/remedy";
-import { runGate } from "../../../../components/gate/gate";
-import { blocks, formatReport } from "../../../../components/gate/report";
-import { placeOf, statusOf } from "../../../../components/gate/status/status";
-import { statusLines } from "../../../../components/gate/status/statusText";
+import { parseConfig } from "../../../../components/config/readConfig.ts";
+import { partsOf, type RemedyPart } from "../../../../components/config/remedy.ts";
+import { runGate } from "../../../../components/gate/gate.ts";
+import { blocks, formatReport } from "../../../../components/gate/report.ts";
+import { placeOf, statusOf } from "../../../../components/gate/status/status.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
 import {
   foreignWords,
   lostWrites,
   restarts,
   unsafeRestarts,
   unusableParts,
-} from "../../../support/gate/adviceOracle";
-import { helmChild } from "../../../support/fakes/helmChild";
+} from "../../../support/gate/adviceOracle.ts";
+import { helmChild } from "../../../support/fakes/helmChild.ts";
 import {
   hazardOf,
   hazardScenarios,
@@ -23,9 +23,10 @@ import {
   worldOf,
   type Scenario,
   type World,
-} from "../../../support/fixtures/generatedWorld";
-import { previewError } from "../../../support/program/previewError";
-import { propertyRuns } from "../../../support/propertyRuns";
+} from "../../../support/fixtures/generatedWorld.ts";
+import { previewError } from "../../../support/program/previewError.ts";
+import { propertyRuns } from "../../../support/propertyRuns.ts";
+import { syncBuiltinESMExports } from "node:module";
 
 const RUNS = 400;
 const TARGET = { stack: "prod", context: "eu" };
@@ -123,6 +124,7 @@ describe("the advice of the preview and the status, in generated clusters,", () 
         ? helmChild((_, print) => print(args[1][0] === "version" ? "v3.19.5" : '{"manifest":""}'))
         : spawn(...args),
     );
+    syncBuiltinESMExports();
     const { seed, numRuns } = propertyRuns(RUNS);
     const planted = hazardScenarios(UNTOUCHED).map((scenario, n): Scenario => ({
       ...scenario,
@@ -132,7 +134,10 @@ describe("the advice of the preview and the status, in generated clusters,", () 
     const drawn = await fc.sample(scenarios, { seed, numRuns });
     for (const scenario of [...KNOWN, ...some(planted), ...drawn]) cases.push(await caseOf(scenario));
   });
-  after(() => mock.reset());
+  after(() => {
+ mock.reset();
+ syncBuiltinESMExports();
+});
 
   /** Lists each kind of violation once, with the first scenario that has it. */
   function assertNone(violations: readonly (readonly [string, Scenario])[]): void {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { MIGRATION_STAGES } from "../../../../components/config/configSchema";
-import { askedSource } from "../../../support/fixtures/externalFixture";
-import { LEASE, NOW, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
+import { MIGRATION_STAGES } from "../../../../components/config/configSchema.ts";
+import { askedSource } from "../../../support/fixtures/externalFixture.ts";
+import { LEASE, NOW, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
 import {
   landed,
   landedWith,
@@ -9,9 +9,9 @@ import {
   UNTIL_BACKUP,
   UNTIL_UNSEAL,
   withJournal,
-} from "../../../support/fixtures/movedStates";
-import { shown } from "../../../support/fixtures/updatedServers";
-import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster";
+} from "../../../support/fixtures/movedStates.ts";
+import { shown } from "../../../support/fixtures/updatedServers.ts";
+import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster.ts";
 
 const statusOf = async (fixture: GateFixture, values = {}) =>
   (await shown(fixture, { delivery: "external", stage: "cutover", ...values })).text;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
-import { dutiesAfterLand } from "../../../../components/gate/status/duties";
-import { dutyLines } from "../../../../components/gate/status/statusText";
-import { configOf, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { landed } from "../../../support/fixtures/movedStates";
-import { readStatus } from "../../../../components/cli/statusCommand";
+import { PROJECT_ROOT } from "../../../../components/config/projectRoot.ts";
+import { dutiesAfterLand } from "../../../../components/gate/status/duties.ts";
+import { dutyLines } from "../../../../components/gate/status/statusText.ts";
+import { configOf, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { landed } from "../../../support/fixtures/movedStates.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
 
 async function linesFor(values: Record<string, unknown>, fixture = landed()): Promise<string[]> {
   const duties = dutiesAfterLand(await fixture.readState(), configOf(values));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { standaloneFixture } from "../../../support/fixtures/gateFixture";
-import { landed, UNTIL_BACKUP, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates";
-import { shown } from "../../../support/fixtures/updatedServers";
+import { standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
+import { landed, UNTIL_BACKUP, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { shown } from "../../../support/fixtures/updatedServers.ts";
 
 const RECORD = ["issuer-record", "done", { issuers: { "a b/": "https://id.example.test" } }] as const;
 const COMMAND = /bao write '-namespace=a b\/' identity\/oidc\/config issuer=https:\/\/id\.example\.test/;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { lastScreen } from "../../../../components/cli/stage/lastScreen";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { readOpenTasks, taskLines } from "../../../../components/gate/status/openTasks";
-import { printed } from "../../../support/printed";
-import { APPLICATION, application } from "../../../support/fixtures/externalFixture";
+import { lastScreen } from "../../../../components/cli/stage/lastScreen.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { readOpenTasks, taskLines } from "../../../../components/gate/status/openTasks.ts";
+import { printed } from "../../../support/printed.ts";
+import { APPLICATION, application } from "../../../support/fixtures/externalFixture.ts";
 import {
   BATCH,
   configOf,
@@ -11,10 +11,10 @@ import {
   raftFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { CHART_LABELS, ENDPOINT, withChartMonitor, withMonitor } from "../../../support/fixtures/monitors";
-import { UNTIL_LAND, UNTIL_UNSEAL, withJournal, type Entries } from "../../../support/fixtures/movedStates";
-import { cronJobOf } from "../../../support/fixtures/storeFixtures";
+} from "../../../support/fixtures/gateFixture.ts";
+import { CHART_LABELS, ENDPOINT, withChartMonitor, withMonitor } from "../../../support/fixtures/monitors.ts";
+import { UNTIL_LAND, UNTIL_UNSEAL, withJournal, type Entries } from "../../../support/fixtures/movedStates.ts";
+import { cronJobOf } from "../../../support/fixtures/storeFixtures.ts";
 
 const ARGO = "/apis/argoproj.io/v1alpha1";
 const SNAPSHOTS = `${BATCH}/cronjobs/snapshots`;

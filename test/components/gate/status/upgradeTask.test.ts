@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { lastScreen } from "../../../../components/cli/stage/lastScreen";
-import { readStatus } from "../../../../components/cli/statusCommand";
-import { statusJson } from "../../../../components/gate/status/status";
-import { statusLines } from "../../../../components/gate/status/statusText";
-import { readUpgradeTask } from "../../../../components/gate/status/upgradeTask";
-import { helmApplication } from "../../../support/fakes/fakeArgoCd";
-import { APPLICATION } from "../../../support/fixtures/externalFixture";
+import { lastScreen } from "../../../../components/cli/stage/lastScreen.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import { statusJson } from "../../../../components/gate/status/status.ts";
+import { statusLines } from "../../../../components/gate/status/statusText.ts";
+import { readUpgradeTask } from "../../../../components/gate/status/upgradeTask.ts";
+import { helmApplication } from "../../../support/fakes/fakeArgoCd.ts";
+import { APPLICATION } from "../../../support/fixtures/externalFixture.ts";
 import {
   configOf,
   NS,
   raftFixtureAfter,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { landedWith, sealed, withJournal } from "../../../support/fixtures/movedStates";
-import { rendered } from "../../../support/fixtures/sickServers";
-import { printed } from "../../../support/printed";
+} from "../../../support/fixtures/gateFixture.ts";
+import { landedWith, sealed, withJournal } from "../../../support/fixtures/movedStates.ts";
+import { rendered } from "../../../support/fixtures/sickServers.ts";
+import { printed } from "../../../support/printed.ts";
 
 const NONE = { count: 0, mounts: [] };
 const UNUSED = { removedMounts: NONE, kubernetesAuth: NONE, audit: { jsonx: NONE, filesOnImageVolumes: [] } };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
-import { needs } from "../../../support/needs";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript.ts";
+import { needs } from "../../../support/needs.ts";
 
 /**
  * A `bao operator migrate` that takes its lock, copies `percent` of the entries, and then runs the command

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { JobScript, COPYING_BAO, REAL, df } from "../../../support/jobScripts/jobScript";
-import { needs } from "../../../support/needs";
+import { JobScript, COPYING_BAO, REAL, df } from "../../../support/jobScripts/jobScript.ts";
+import { needs } from "../../../support/needs.ts";
 
 const INCOMING = ".openbao-raft-migration/incoming";
 

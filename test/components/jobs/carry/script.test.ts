@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
-import { FENCE } from "../../../../components/jobs/stepJobs";
-import { DEFAULT_MAX_ENTRY_BYTES } from "../../../../components/run/entrySize";
-import { CANCELED, COPYING_BAO, JobScript, REAL } from "../../../support/jobScripts/jobScript";
-import { needs } from "../../../support/needs";
+import { migrateConfigs } from "../../../../components/jobs/migrateConfigs.ts";
+import { FENCE } from "../../../../components/jobs/stepJobs.ts";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../../../components/run/entrySize.ts";
+import { CANCELED, COPYING_BAO, JobScript, REAL } from "../../../support/jobScripts/jobScript.ts";
+import { needs } from "../../../support/needs.ts";
 
 /** Waits until the file storage is hashed. */
 const HASHED = "for _ in $(seq 100); do [ -f $WORK/source.manifest ] && break; sleep 0.05; done";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
-import { needs } from "../../../support/needs";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript.ts";
+import { needs } from "../../../support/needs.ts";
 
 const WHOLE = '{"Value":"b25l"}\n';
 const ENTRIES = [

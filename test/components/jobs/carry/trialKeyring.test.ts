@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
-import { needs } from "../../../support/needs";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript.ts";
+import { needs } from "../../../support/needs.ts";
 
 const KEEP = ".openbao-raft-migration";
 

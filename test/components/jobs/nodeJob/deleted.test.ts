@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { removeJob, runJob } from "../../../../components/jobs/nodeJob";
-import { podOfJob } from "../../../support/fakes/jobsEnd";
-import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
-import { prints } from "../../../support/printed";
+import { removeJob, runJob } from "../../../../components/jobs/nodeJob.ts";
+import { podOfJob } from "../../../support/fakes/jobsEnd.ts";
+import { StepFixture, JOBS } from "../../../support/fixtures/stepContext.ts";
+import { prints } from "../../../support/printed.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 const NAME = "openbao-raft-carry";

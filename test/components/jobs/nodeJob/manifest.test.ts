@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { buildJob, startJob } from "../../../../components/jobs/nodeJob";
-import { carryJob, fileCopyJob, finalSnapshotJob, trialJob } from "../../../../components/jobs/stepJobs";
-import { storedInput } from "../../../support/fixtures/stepInputs";
-import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
-import { configOf } from "../../../support/fixtures/gateFixture";
-import { StepFixture, POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { statefulSet } from "../../../support/fixtures/workloadObjects";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { buildJob, startJob } from "../../../../components/jobs/nodeJob.ts";
+import { carryJob, fileCopyJob, finalSnapshotJob, trialJob } from "../../../../components/jobs/stepJobs.ts";
+import { storedInput } from "../../../support/fixtures/stepInputs.ts";
+import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput.ts";
+import { configOf } from "../../../support/fixtures/gateFixture.ts";
+import { StepFixture, POD, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { statefulSet } from "../../../support/fixtures/workloadObjects.ts";
 
 describe("the pod of a Job", () => {
   const set = statefulSet(1) as unknown as V1StatefulSet;

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { at } from "../../../../components/cluster/fields";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { startJob } from "../../../../components/jobs/nodeJob";
-import { probeResources, withJobResources } from "../../../../components/jobs/start/podResources";
-import type { Resources } from "../../../../components/jobs/probePods";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { NS, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { statefulSet } from "../../../support/fixtures/workloadObjects";
-import { gateFindings, gateRow } from "../../../support/gate/gateRow";
+import { at } from "../../../../components/cluster/fields.ts";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { startJob } from "../../../../components/jobs/nodeJob.ts";
+import { probeResources, withJobResources } from "../../../../components/jobs/start/podResources.ts";
+import type { Resources } from "../../../../components/jobs/probePods.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { NS, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { statefulSet } from "../../../support/fixtures/workloadObjects.ts";
+import { gateFindings, gateRow } from "../../../support/gate/gateRow.ts";
 
 const ALL = ["requests.cpu", "requests.memory", "limits.cpu", "limits.memory"];
 const SERVER = { requests: { cpu: "1", memory: "1Gi" }, limits: { cpu: "2", memory: "1Gi" } };

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { runJob, startJob } from "../../../../components/jobs/nodeJob";
-import { waitForTestServerPod } from "../../../../components/server/testServerPod";
-import { reseedJobs } from "../../../../components/steps/cutover/reseedJobs";
-import { networkProbe } from "../../../../components/steps/network/networkProbe";
-import { runPhases } from "../../../../components/steps/runStep";
-import { JOBS, pausedOnRaft, PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
-import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects";
-import { jobPassesDeadline } from "../../../support/fakes/jobsEnd";
-import { prints } from "../../../support/printed";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { runJob, startJob } from "../../../../components/jobs/nodeJob.ts";
+import { waitForTestServerPod } from "../../../../components/server/testServerPod.ts";
+import { reseedJobs } from "../../../../components/steps/cutover/reseedJobs.ts";
+import { networkProbe } from "../../../../components/steps/network/networkProbe.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { JOBS, pausedOnRaft, PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects.ts";
+import { jobPassesDeadline } from "../../../support/fakes/jobsEnd.ts";
+import { prints } from "../../../support/printed.ts";
 
 const JOB = { name: "openbao-raft-carry", script: "carry.sh", timeoutSeconds: 3600 };
 const EVENTS = "/api/v1/namespaces/openbao/events";

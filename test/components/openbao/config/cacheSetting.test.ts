@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
-import { cacheSetting } from "../../../../components/openbao/config/cacheSetting";
-import { raftConfig } from "../../../../components/openbao/config/raftConfig";
-import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
-import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { stepInput } from "../../../support/fixtures/stepInputs";
-import { withSecondFile } from "../../gate/checks/planted/clientHazards";
-import { server } from "../../gate/checks/planted/hazardParts";
-import { configOf, RELEASE, standaloneFixture } from "../../../support/fixtures/gateFixture";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit.ts";
+import { cacheSetting } from "../../../../components/openbao/config/cacheSetting.ts";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
+import { haRaftConfig } from "../../../../components/openbao/config/targetValues.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { raftTarget } from "../../../../components/release/values/raftTarget.ts";
+import { stepInput } from "../../../support/fixtures/stepInputs.ts";
+import { withSecondFile } from "../../gate/checks/planted/clientHazards.ts";
+import { server } from "../../gate/checks/planted/hazardParts.ts";
+import { configOf, RELEASE, standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
 
 const NAMES = { namespace: "openbao", release: "openbao", replicas: 3 };
 const HCL = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import type { KubeClient } from "../../../../components/cluster/kubeClient";
-import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig";
-import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
-import { readLiveConfig } from "../../../../components/stages/liveConfig";
-import { chartConfig } from "../../../../components/openbao/config/chartConfig";
-import { configOf } from "../../../support/fixtures/gateFixture";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import type { KubeClient } from "../../../../components/cluster/kubeClient.ts";
+import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig.ts";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit.ts";
+import { readLiveConfig } from "../../../../components/stages/liveConfig.ts";
+import { chartConfig } from "../../../../components/openbao/config/chartConfig.ts";
+import { configOf } from "../../../support/fixtures/gateFixture.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 const NAMES = { release: "openbao", namespace: "openbao", replicas: 3 };
 /** The options that the edit of Git gets by default. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { unreachableListener } from "../../../../components/openbao/config/clusterAddress";
-import { mergedConfig } from "../../../../components/openbao/config/mergedConfig";
+import { unreachableListener } from "../../../../components/openbao/config/clusterAddress.ts";
+import { mergedConfig } from "../../../../components/openbao/config/mergedConfig.ts";
 
 type Listener = readonly [address: string, clusterAddress?: string];
 

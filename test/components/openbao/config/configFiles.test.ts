@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig";
-import { readAdditionalConfig } from "../../../../components/openbao/config/configFiles";
-import type { ServerConfig } from "../../../../components/openbao/config/configBlocks";
-import { mergedConfig } from "../../../../components/openbao/config/mergedConfig";
-import { auditDevices, listenerTls, sourceStorage } from "../../../../components/openbao/config/serverConfig";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { base64, NS } from "../../../support/fixtures/gateFixture";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig.ts";
+import { readAdditionalConfig } from "../../../../components/openbao/config/configFiles.ts";
+import type { ServerConfig } from "../../../../components/openbao/config/configBlocks.ts";
+import { mergedConfig } from "../../../../components/openbao/config/mergedConfig.ts";
+import { auditDevices, listenerTls, sourceStorage } from "../../../../components/openbao/config/serverConfig.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { base64, NS } from "../../../support/fixtures/gateFixture.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 const MORE = 'seal "static" {}\n';
 const LATER = 'audit "file" "b/" {}\n';

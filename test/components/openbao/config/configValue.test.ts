@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig";
-import { configValue, isRenderedFrom } from "../../../../components/openbao/config/configValue";
-import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { StepFixture } from "../../../support/fixtures/stepContext";
+import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig.ts";
+import { configValue, isRenderedFrom } from "../../../../components/openbao/config/configValue.ts";
+import { raftTarget } from "../../../../components/release/values/raftTarget.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 const ADDED = "\ndisable_mlock = true\n";
 const OWN = 'listener "tcp" { tls_disable = 1 }\nstorage "file" { path = "/openbao/data" }\n';

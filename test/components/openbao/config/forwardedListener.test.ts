@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { forwardedTls, mixedTls } from "../../../../components/openbao/config/forwardedListener";
+import { forwardedTls, mixedTls } from "../../../../components/openbao/config/forwardedListener.ts";
 
 const plain = (address: string): string =>
   `listener "tcp" {\n address = "${address}"\n tls_disable = true\n}\n`;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { sealEdit } from "../../../../components/checkout/sealEdit";
-import { editedValues, hardenedValues } from "../../../../components/openbao/config/hardenedValues";
-import { sealStanza } from "../../../../components/openbao/config/sealStanza";
-import { HELM_RELEASE_FILE, PLATFORM_TREE, releaseText } from "../../../../rehearsal/source/platformFiles";
-import { SEAL_NEEDS, STATIC, TRANSIT } from "../../../../rehearsal/source/sealValues";
+import { sealEdit } from "../../../../components/checkout/sealEdit.ts";
+import { editedValues, hardenedValues } from "../../../../components/openbao/config/hardenedValues.ts";
+import { sealStanza } from "../../../../components/openbao/config/sealStanza.ts";
+import { HELM_RELEASE_FILE, PLATFORM_TREE, releaseText } from "../../../../rehearsal/source/platformFiles.ts";
+import { SEAL_NEEDS, STATIC, TRANSIT } from "../../../../rehearsal/source/sealValues.ts";
 
 const DESCRIBED = { release: "openbao", namespace: "openbao" };
 const LANDED = releaseText(readFileSync(join(PLATFORM_TREE, HELM_RELEASE_FILE), "utf8"), { storage: "raft" });

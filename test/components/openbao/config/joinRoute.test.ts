@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
-import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
-import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { variables, withListener, withServer } from "../../gate/checks/planted/followerHazards";
-import { server } from "../../gate/checks/planted/hazardParts";
-import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit.ts";
+import { haRaftConfig } from "../../../../components/openbao/config/targetValues.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { raftTarget } from "../../../../components/release/values/raftTarget.ts";
+import { variables, withListener, withServer } from "../../gate/checks/planted/followerHazards.ts";
+import { server } from "../../gate/checks/planted/hazardParts.ts";
+import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
 
 const NAMES = { namespace: "openbao", release: "openbao", replicas: 3 };
 const PROXY = { HTTP_PROXY: "http://proxy:3128", HTTPS_PROXY: "http://proxy:3128" };

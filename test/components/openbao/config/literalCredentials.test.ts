@@ -3,9 +3,9 @@ import { stringify } from "yaml";
 import {
   fileHasCredential,
   sealCredentialProblem,
-} from "../../../../components/openbao/config/literalCredentials";
-import { sealStanza } from "../../../../components/openbao/config/sealStanza";
-import { SEAL_NEEDS, STATIC, TRANSIT } from "../../../../rehearsal/source/sealValues";
+} from "../../../../components/openbao/config/literalCredentials.ts";
+import { sealStanza } from "../../../../components/openbao/config/sealStanza.ts";
+import { SEAL_NEEDS, STATIC, TRANSIT } from "../../../../rehearsal/source/sealValues.ts";
 
 const TOKEN = `s.${"Ab1".repeat(8)}`;
 const STANZA = 'seal "static" {\n  current_key = "env://MINE"\n}\n';

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { admittedPeers, deniesPeer } from "../../../../components/openbao/config/proxyProtocol";
-import { apiListener } from "../../../../components/openbao/config/serverConfig";
+import { admittedPeers, deniesPeer } from "../../../../components/openbao/config/proxyProtocol.ts";
+import { apiListener } from "../../../../components/openbao/config/serverConfig.ts";
 
 const PEERS = ["127.0.0.1", "::1", "10.1.2.3"];
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { propertyRuns } from "../../../support/propertyRuns";
-import { hclItems } from "../../../../components/openbao/config/hclBlocks";
-import { raftConfig } from "../../../../components/openbao/config/raftConfig";
-import { listenerTls, sourceStorage } from "../../../../components/openbao/config/serverConfig";
+import { propertyRuns } from "../../../support/propertyRuns.ts";
+import { hclItems } from "../../../../components/openbao/config/hclBlocks.ts";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
+import { listenerTls, sourceStorage } from "../../../../components/openbao/config/serverConfig.ts";
 
 const OPTIONS = { release: "openbao", namespace: "openbao", replicas: 3 };
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { raftConfig } from "../../../../components/openbao/config/raftConfig";
-import { joinTrust } from "../../../../components/openbao/config/retryJoin";
-import { tlsSchema } from "../../../../components/config/platformConfig";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
+import { joinTrust } from "../../../../components/openbao/config/retryJoin.ts";
+import { tlsSchema } from "../../../../components/config/platformConfig.ts";
 
 const OPTIONS = { release: "openbao", namespace: "openbao", replicas: 3 };
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { raftConfig } from "../../../../components/openbao/config/raftConfig";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
 
 const OPTIONS = { release: "bao", namespace: "secrets", replicas: 2, keepsStore: true };
 const LISTENER = 'listener "tcp" {\n  tls_disable = 1\n  cluster_address = "[::]:8201"\n}\n';

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { deployedOptions } from "../../../../components/openbao/config/deployedOptions";
-import { raftConfig, retunedConfig } from "../../../../components/openbao/config/raftConfig";
+import { deployedOptions } from "../../../../components/openbao/config/deployedOptions.ts";
+import { raftConfig, retunedConfig } from "../../../../components/openbao/config/raftConfig.ts";
 
 const OPTIONS = { release: "openbao", namespace: "openbao", replicas: 3 };
 const MAP = {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { hasSeal, sealStanza, withSealStanza } from "../../../../components/openbao/config/sealStanza";
+import { hasSeal, sealStanza, withSealStanza } from "../../../../components/openbao/config/sealStanza.ts";
 
 const SEAL = 'seal "awskms" {\n  kms_key_id = "alias/bao"\n}\n';
 const PLUGIN = 'plugin "kms" "awskms" {\n  command = "openbao-plugin-kms-aws"\n}\n';

@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
-import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
-import { formatReport } from "../../../../components/gate/report";
-import { raftConfig } from "../../../../components/openbao/config/raftConfig";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit.ts";
+import { formatReport } from "../../../../components/gate/report.ts";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
 import {
   hasStandbyReads,
   losesSettingInMerge,
   standbyReadsSetting,
-} from "../../../../components/openbao/config/standbyReads";
-import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
-import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { stepInput } from "../../../support/fixtures/stepInputs";
-import { withSecondFile } from "../../gate/checks/planted/clientHazards";
-import { server } from "../../gate/checks/planted/hazardParts";
+} from "../../../../components/openbao/config/standbyReads.ts";
+import { haRaftConfig } from "../../../../components/openbao/config/targetValues.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { raftTarget } from "../../../../components/release/values/raftTarget.ts";
+import { stepInput } from "../../../support/fixtures/stepInputs.ts";
+import { withSecondFile } from "../../gate/checks/planted/clientHazards.ts";
+import { server } from "../../gate/checks/planted/hazardParts.ts";
 import {
   configOf,
   RELEASE,
   standaloneFixture,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture.ts";
 
 const NAMES = { namespace: "openbao", release: "openbao", replicas: 3 };
 const HCL =

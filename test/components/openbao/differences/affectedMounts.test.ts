@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { findAffectedMounts } from "../../../../components/openbao/differences/affectedMounts";
-import type { OpenBao } from "../../../../components/openbao/openBaoClient";
+import { findAffectedMounts } from "../../../../components/openbao/differences/affectedMounts.ts";
+import type { OpenBao } from "../../../../components/openbao/openBaoClient.ts";
 
 const KV2 = { type: "kv", options: { version: "2" } };
 const ROOT = { "sys/capabilities-self": { capabilities: ["root"] } };

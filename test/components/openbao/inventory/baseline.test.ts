@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
-import { withoutRotatingKeys, withValues } from "../../../../components/openbao/inventory/baseline";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory.ts";
+import { withoutRotatingKeys, withValues } from "../../../../components/openbao/inventory/baseline.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
 
 const hmacKey = Buffer.alloc(32, 1);
 

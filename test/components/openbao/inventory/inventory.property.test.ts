@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
-import { canonicalJson } from "../../../../components/openbao/inventory/digester";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { propertyRuns } from "../../../support/propertyRuns";
-import { codePoint } from "../../../support/fixtures/hostileValues";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory.ts";
+import { canonicalJson } from "../../../../components/openbao/inventory/digester.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
+import { propertyRuns } from "../../../support/propertyRuns.ts";
+import { codePoint } from "../../../support/fixtures/hostileValues.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
 
 const hmacKey = Buffer.alloc(32, 3);
 

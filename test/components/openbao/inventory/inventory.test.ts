@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { execFile } from "node:child_process";
-import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
-import { canonicalJson } from "../../../../components/openbao/inventory/digester";
-import { takeInventory, withoutSelfMade } from "../../../../components/openbao/inventory/inventory";
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
-import { rejection } from "../../../support/refuses";
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory.ts";
+import { canonicalJson } from "../../../../components/openbao/inventory/digester.ts";
+import { takeInventory, withoutSelfMade } from "../../../../components/openbao/inventory/inventory.ts";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
+import { PROJECT_ROOT } from "../../../../components/config/projectRoot.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { rejection } from "../../../support/refuses.ts";
 
 /** The limit of Node's heap in MiB. The whole program may use 512 MB. */
 const HEAP = 256;
@@ -305,8 +305,6 @@ describe("two inventories of 100,000 items", () => {
   it("are taken, stored and compared in a heap of 256 MiB", async () => {
     const words = [
       `--max-old-space-size=${HEAP}`,
-      "--require",
-      "./test/support/loadTypeScript.cjs",
       "test/components/openbao/inventory/largeInventory.ts",
     ];
     const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: PROJECT_ROOT });

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import type { Inventory, InventoryEntry } from "../../../../components/openbao/inventory/entries";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { digestOfEntries } from "../../../../components/openbao/inventory/digester";
-import { CHUNK_BYTES, packInventory } from "../../../../components/openbao/inventory/inventoryChunks";
+import type { Inventory, InventoryEntry } from "../../../../components/openbao/inventory/entries.ts";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { digestOfEntries } from "../../../../components/openbao/inventory/digester.ts";
+import { CHUNK_BYTES, packInventory } from "../../../../components/openbao/inventory/inventoryChunks.ts";
 import {
   inventoryKey,
   loadInventory,
   removeInventories,
   saveInventory,
-} from "../../../../components/openbao/inventory/inventoryStore";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+} from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 const SECRETS = "/api/v1/namespaces/openbao/secrets";
 

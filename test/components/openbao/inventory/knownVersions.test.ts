@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { modelContent, ModelOpenBao, type ModelContent } from "../../../support/fakes/modelOpenBao";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { modelContent, ModelOpenBao, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
 
 const hmacKey = Buffer.alloc(32, 1);
 

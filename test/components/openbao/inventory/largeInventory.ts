@@ -1,10 +1,10 @@
 // Takes and compares two inventories of 100,000 items. It runs as a separate process, so that its heap can be
 // limited.
-import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { packInventory, unpackInventory } from "../../../../components/openbao/inventory/inventoryChunks";
-import type { OpenBao } from "../../../../components/openbao/openBaoClient";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { packInventory, unpackInventory } from "../../../../components/openbao/inventory/inventoryChunks.ts";
+import type { OpenBao } from "../../../../components/openbao/openBaoClient.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
 
 const ENTRIES = 100_000;
 

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { judgeEntry } from "../../../../components/openbao/inventory/judgeEntry";
+import { judgeEntry } from "../../../../components/openbao/inventory/judgeEntry.ts";
 import { gunzipSync } from "node:zlib";
-import type { SecretObject } from "../../../../components/cluster/ownSecret";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { packInventory } from "../../../../components/openbao/inventory/inventoryChunks";
+import type { SecretObject } from "../../../../components/cluster/ownSecret.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { packInventory } from "../../../../components/openbao/inventory/inventoryChunks.ts";
 import {
   inventoryKey,
   loadInventory,
   saveInventory,
-} from "../../../../components/openbao/inventory/inventoryStore";
-import { conceal } from "../../../../components/openbao/keys/concealed";
-import { NoKey } from "../../../../components/openbao/keys/keySecret";
-import { correctEarlierSecrets } from "../../../../components/steps/earlierSecrets";
-import { compareVerify } from "../../../../components/steps/verify/compareVerify";
-import { comparing } from "../../../support/fakes/comparing";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
-import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
+} from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { conceal } from "../../../../components/openbao/keys/concealed.ts";
+import { NoKey } from "../../../../components/openbao/keys/keySecret.ts";
+import { correctEarlierSecrets } from "../../../../components/steps/earlierSecrets.ts";
+import { compareVerify } from "../../../../components/steps/verify/compareVerify.ts";
+import { comparing } from "../../../support/fakes/comparing.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 const SECRETS = "/api/v1/namespaces/openbao/secrets";
 const INDEX = `${SECRETS}/openbao-raft-migration-inventory-cutover`;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { differenceNames } from "../../../../components/openbao/inventory/compareInventory";
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { expectedRequests } from "../../../../components/openbao/inventory/expectedRequests";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { differenceNames } from "../../../../components/openbao/inventory/compareInventory.ts";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
+import { expectedRequests } from "../../../../components/openbao/inventory/expectedRequests.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
 
 const mounts = (...types: string[]): object =>
   Object.fromEntries(types.map((type) => [`${type}/`, { type, uuid: type, accessor: type }]));

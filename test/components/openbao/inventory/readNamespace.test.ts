@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Server } from "node:net";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { InventoryReader, NotActive } from "../../../../components/openbao/inventory/inventoryReader";
-import { openBaoAt, type OpenBaoReply } from "../../../../components/openbao/openBaoClient";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
-import { prints } from "../../../support/printed";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { InventoryReader, NotActive } from "../../../../components/openbao/inventory/inventoryReader.ts";
+import { openBaoAt, type OpenBaoReply } from "../../../../components/openbao/openBaoClient.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { prints } from "../../../support/printed.ts";
 
 /** OpenBao accepts each of these names (helper/namespace/namespace.go, Validate). */
 const NAMES = ["team", "team@x", "a:b", "(a)", "müller", "100%", "a?b#c", "名前", "a&b=c;d,e$f"];

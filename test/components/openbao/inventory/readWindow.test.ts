@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { ReadWindow, windowFor } from "../../../../components/openbao/inventory/readWindow";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { modelContent, ModelOpenBao } from "../../../support/fakes/modelOpenBao";
-import { POD } from "../../../support/fixtures/stepContext";
-import { RoundTrips } from "../../../support/fakes/roundTrips";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { ReadWindow, windowFor } from "../../../../components/openbao/inventory/readWindow.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { modelContent, ModelOpenBao } from "../../../support/fakes/modelOpenBao.ts";
+import { POD } from "../../../support/fixtures/stepContext.ts";
+import { RoundTrips } from "../../../support/fakes/roundTrips.ts";
 
 /** Reads 1,000 secrets from a server that needs `serverMs` for each request. */
 async function read(roundTripMs: number, serverMs: number, memory?: string): Promise<RoundTrips> {

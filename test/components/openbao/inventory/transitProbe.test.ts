@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
 
 const hmacKey = Buffer.alloc(32, 1);
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
-import { simulateTime } from "../../../support/simulatedTime";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const TOP = "sys/workflows/manage/";
 const WORKFLOWS = ["shop", "shop/eu/look", "shop/pay"];

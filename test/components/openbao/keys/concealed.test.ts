@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { format, inspect } from "node:util";
 import { stringify } from "yaml";
-import { conceal, reveal } from "../../../../components/openbao/keys/concealed";
-import type { OpenBao } from "../../../../components/openbao/openBaoClient";
-import { lookUpToken } from "../../../../components/openbao/openBaoStatus";
+import { conceal, reveal } from "../../../../components/openbao/keys/concealed.ts";
+import type { OpenBao } from "../../../../components/openbao/openBaoClient.ts";
+import { lookUpToken } from "../../../../components/openbao/openBaoStatus.ts";
 
 const TOKEN = "s.0123456789abcdefghijklmn";
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { readKeyFile, readKeyFileToken } from "../../../../components/openbao/keys/keyFile";
-import { NoKey } from "../../../../components/openbao/keys/keySecret";
-import { readTokenFile } from "../../../../components/openbao/keys/tokenFile";
-import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
-import { keyShares } from "../../../support/fixtures/sharedSeal";
-import { STEP_KEY } from "../../../support/fixtures/stepContext";
-import { tempFolder } from "../../../support/tempFolder";
-import { revealed } from "../../../support/fixtures/concealedKeys";
+import { readKeyFile, readKeyFileToken } from "../../../../components/openbao/keys/keyFile.ts";
+import { NoKey } from "../../../../components/openbao/keys/keySecret.ts";
+import { readTokenFile } from "../../../../components/openbao/keys/tokenFile.ts";
+import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles.ts";
+import { keyShares } from "../../../support/fixtures/sharedSeal.ts";
+import { STEP_KEY } from "../../../support/fixtures/stepContext.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { revealed } from "../../../support/fixtures/concealedKeys.ts";
 
 const TOKEN = "s.0123456789abcdefghijklmn";
 const SHARES = keyShares().map((share) => Buffer.from(share, "hex").toString("base64"));

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { readJournal } from "../../../../components/cluster/journal";
-import { readKeys, readToken } from "../../../../components/openbao/keys/keySource";
-import type { AnyContext } from "../../../../components/run/step";
-import { waitForSealStatus } from "../../../../components/server/serverWaits";
-import { provenKey } from "../../../../components/server/unseal/provenKey";
-import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
-import { keyProof } from "../../../../components/steps/backup/keyProof";
-import { runPhases } from "../../../../components/steps/runStep";
-import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
-import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
-import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
-import { KEY_SECRET, STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
-import { provesKeys } from "../../../support/fakes/keyProofJobs";
-import { refuses } from "../../../support/refuses";
-import { reveal } from "../../../../components/openbao/keys/concealed";
+import { readJournal } from "../../../../components/cluster/journal.ts";
+import { readKeys, readToken } from "../../../../components/openbao/keys/keySource.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { waitForSealStatus } from "../../../../components/server/serverWaits.ts";
+import { provenKey } from "../../../../components/server/unseal/provenKey.ts";
+import { ensureUnsealed } from "../../../../components/server/unseal/unseal.ts";
+import { keyProof } from "../../../../components/steps/backup/keyProof.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
+import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles.ts";
+import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
+import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal.ts";
+import { KEY_SECRET, STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { reveal } from "../../../../components/openbao/keys/concealed.ts";
 
 const TOKEN = "s.0123456789abcdefghijklmn";
 

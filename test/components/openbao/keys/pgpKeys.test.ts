@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as fc from "fast-check";
-import { readPgpKeys } from "../../../../components/openbao/keys/pgpKeys";
-import { pgpFile } from "../../../../components/openbao/keys/pgpPackets";
-import { PGP } from "../../../support/fixtures/pgp";
-import { tempFolder } from "../../../support/tempFolder";
-import { propertyRuns } from "../../../support/propertyRuns";
+import { readPgpKeys } from "../../../../components/openbao/keys/pgpKeys.ts";
+import { pgpFile } from "../../../../components/openbao/keys/pgpPackets.ts";
+import { PGP } from "../../../support/fixtures/pgp.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { propertyRuns } from "../../../support/propertyRuns.ts";
 
 const NOW = new Date("2027-01-01");
 

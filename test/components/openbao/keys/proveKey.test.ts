@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import * as fc from "fast-check";
-import { keyFingerprint, proveKey, storeDigest } from "../../../../components/openbao/keys/proveKey";
-import { combineShares } from "../../../../components/openbao/keys/shamir";
-import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
-import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { propertyRuns } from "../../../support/propertyRuns";
+import { keyFingerprint, proveKey, storeDigest } from "../../../../components/openbao/keys/proveKey.ts";
+import { combineShares } from "../../../../components/openbao/keys/shamir.ts";
+import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan.ts";
+import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
+import { propertyRuns } from "../../../support/propertyRuns.ts";
 
 function refusal(shares: string[], entries: Parameters<typeof proveKey>[1]) {
   const proof = proveKey(shares, entries);

@@ -2,27 +2,27 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { keysIn, manifestOf, sameGeneration } from "../../../../components/checkout/sopsSecret";
+import { keysIn, manifestOf, sameGeneration } from "../../../../components/checkout/sopsSecret.ts";
 import {
   NoKey,
   readKeySecret,
   readRootToken,
   readUnsealKey,
-} from "../../../../components/openbao/keys/keySecret";
+} from "../../../../components/openbao/keys/keySecret.ts";
 import {
   backUpKeySecret,
   prepareKeyWriter,
   removeToken,
-} from "../../../../components/openbao/keys/keySecretWriter";
-import { readTokenFile } from "../../../../components/openbao/keys/tokenFile";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { gateFindings } from "../../../support/gate/gateRow";
-import { hexOf, initOutputs, KEY, SHARES } from "../../../support/fixtures/initOutputs";
-import { ROOT_TOKEN, SECRET, standaloneFixture } from "../../../support/fixtures/gateFixture";
-import { tempFolder } from "../../../support/tempFolder";
-import { rejection } from "../../../support/refuses";
-import { concealedKeys, revealed } from "../../../support/fixtures/concealedKeys";
-import { reveal } from "../../../../components/openbao/keys/concealed";
+} from "../../../../components/openbao/keys/keySecretWriter.ts";
+import { readTokenFile } from "../../../../components/openbao/keys/tokenFile.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { gateFindings } from "../../../support/gate/gateRow.ts";
+import { hexOf, initOutputs, KEY, SHARES } from "../../../support/fixtures/initOutputs.ts";
+import { ROOT_TOKEN, SECRET, standaloneFixture } from "../../../support/fixtures/gateFixture.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { rejection } from "../../../support/refuses.ts";
+import { concealedKeys, revealed } from "../../../support/fixtures/concealedKeys.ts";
+import { reveal } from "../../../../components/openbao/keys/concealed.ts";
 
 const PLAIN = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
 const WHOLE = { name: "openbao-unseal", unsealKey: "init", rootToken: "init" };

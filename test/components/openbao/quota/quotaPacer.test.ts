@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTick } from "node:timers/promises";
-import { QuotaPacer } from "../../../../components/openbao/quota/quotaPacer";
+import { QuotaPacer } from "../../../../components/openbao/quota/quotaPacer.ts";
 
 describe("the pacing of requests, if one mount has a tight rate limit quota,", () => {
   it("lets requests to other mounts overtake the waiting ones within the parallel limit, and rejects the waiting ones on abort", async () => {

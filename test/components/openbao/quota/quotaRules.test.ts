@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { quotaFor, readQuotaRules } from "../../../../components/openbao/quota/quotaRules";
+import { quotaFor, readQuotaRules } from "../../../../components/openbao/quota/quotaRules.ts";
 
 describe("the rate limit quota that applies to a request", () => {
   const paths = ["", "kv/", "kv/data/*", "kv/data/a*", "kv/data/a", "own/", "own/kv/", "shared/"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { isLeader, raftPeers } from "../../../../components/openbao/openBaoStatus";
-import { withThrottledPolls } from "../../../../components/openbao/quota/throttledPolls";
+import { isLeader, raftPeers } from "../../../../components/openbao/openBaoStatus.ts";
+import { withThrottledPolls } from "../../../../components/openbao/quota/throttledPolls.ts";
 
 describe("a step that polls the Raft leader", () => {
   it("stays within a rate limit quota of 15 requests per second", async () => {

@@ -4,10 +4,10 @@ import { createWriteStream, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { tarEntries } from "../../../../components/local/tarFile";
-import { isolatedSnapshot } from "../../../../components/openbao/snapshot/isolatedSnapshot";
-import { packed, snapshotParts } from "../../../support/fixtures/snapshotFile";
-import { tempFolder } from "../../../support/tempFolder";
+import { tarEntries } from "../../../../components/local/tarFile.ts";
+import { isolatedSnapshot } from "../../../../components/openbao/snapshot/isolatedSnapshot.ts";
+import { packed, snapshotParts } from "../../../support/fixtures/snapshotFile.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const QUIET = ["logical/kv", "namespaces/n/auth/jwt"];
 const KEPT = [

@@ -5,18 +5,18 @@ import {
   assertFresh,
   readSnapshot,
   SnapshotProblem,
-} from "../../../../components/openbao/snapshot/readSnapshot";
-import { assertKeyDecryptsSnapshot } from "../../../../components/openbao/snapshot/snapshotKey";
-import { propertyRuns } from "../../../support/propertyRuns";
+} from "../../../../components/openbao/snapshot/readSnapshot.ts";
+import { assertKeyDecryptsSnapshot } from "../../../../components/openbao/snapshot/snapshotKey.ts";
+import { propertyRuns } from "../../../support/propertyRuns.ts";
 import {
   packed,
   SNAPSHOT_KEY,
   snapshotParts,
   TAKEN_AT,
   type SnapshotParts,
-} from "../../../support/fixtures/snapshotFile";
-import { tempFolder } from "../../../support/tempFolder";
-import { rejection } from "../../../support/refuses";
+} from "../../../support/fixtures/snapshotFile.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { rejection } from "../../../support/refuses.ts";
 
 describe("readSnapshot, which verifies a whole snapshot file (hazard F28),", () => {
   const folder = tempFolder("snapshot");

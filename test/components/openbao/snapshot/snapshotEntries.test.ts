@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { StateReader } from "../../../../components/openbao/snapshot/snapshotEntries";
+import { StateReader } from "../../../../components/openbao/snapshot/snapshotEntries.ts";
 
 const varint = (n: number): number[] => (n < 128 ? [n] : [(n % 128) | 128, ...varint(Math.floor(n / 128))]);
 const sized = (bytes: Buffer) => Buffer.concat([Buffer.from(varint(bytes.length)), bytes]);

@@ -4,11 +4,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import assert from "node:assert/strict";
 import type { Writable } from "node:stream";
 import { finished } from "node:stream/promises";
-import type { StreamingOpenBao } from "../../../../components/openbao/openBaoClient";
-import { saveSnapshot } from "../../../../components/openbao/snapshot/snapshotTransfer";
-import { SnapshotProblem } from "../../../../components/openbao/snapshot/readSnapshot";
-import { tempFolder } from "../../../support/tempFolder";
-import { rejection } from "../../../support/refuses";
+import type { StreamingOpenBao } from "../../../../components/openbao/openBaoClient.ts";
+import { saveSnapshot } from "../../../../components/openbao/snapshot/snapshotTransfer.ts";
+import { SnapshotProblem } from "../../../../components/openbao/snapshot/readSnapshot.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { rejection } from "../../../support/refuses.ts";
 
 describe("saveSnapshot (F65)", () => {
   const folder = tempFolder("snapshot-folder");

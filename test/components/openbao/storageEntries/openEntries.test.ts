@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { openEntries } from "../../../../components/openbao/storageEntries/openEntries";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
-import { modelContent, ModelOpenBao } from "../../../support/fakes/modelOpenBao";
+import { openEntries } from "../../../../components/openbao/storageEntries/openEntries.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { modelContent, ModelOpenBao } from "../../../support/fakes/modelOpenBao.ts";
 
 const ALL = { isLeftOut: () => false };
 const serverWith = (raw: Record<string, boolean>) => new ModelOpenBao({ ...modelContent(), raw });

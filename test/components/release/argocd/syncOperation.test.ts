@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { at } from "../../../../components/cluster/fields";
+import { at } from "../../../../components/cluster/fields.ts";
 import {
   findServerApplication,
   serverApplication,
-} from "../../../../components/release/argocd/serverApplication";
-import { objectsByWave, serverObjects } from "../../../../components/release/argocd/serverObjects";
-import { ownOperation, pinSources, syncWith } from "../../../../components/release/argocd/syncOperation";
-import { APPLICATION, helmApplication } from "../../../support/fakes/fakeArgoCd";
-import { ArgocdFixture } from "../../../support/fixtures/argocdFixture";
-import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+} from "../../../../components/release/argocd/serverApplication.ts";
+import { objectsByWave, serverObjects } from "../../../../components/release/argocd/serverObjects.ts";
+import { ownOperation, pinSources, syncWith } from "../../../../components/release/argocd/syncOperation.ts";
+import { APPLICATION, helmApplication } from "../../../support/fakes/fakeArgoCd.ts";
+import { ArgocdFixture } from "../../../support/fixtures/argocdFixture.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
 
 const SERVER = { namespace: "openbao", release: "openbao" };
 const HA = { server: { ha: { enabled: true } } };

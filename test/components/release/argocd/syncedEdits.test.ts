@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { LAST_APPLIED } from "../../../../components/release/edits/otherAppliers";
-import { ArgocdFixture } from "../../../support/fixtures/argocdFixture";
+import { LAST_APPLIED } from "../../../../components/release/edits/otherAppliers.ts";
+import { ArgocdFixture } from "../../../support/fixtures/argocdFixture.ts";
 import {
   findingOf,
   lastApplied,
@@ -9,10 +9,10 @@ import {
   TYPE_FIELD,
   UI,
   uiService,
-} from "../../../support/fixtures/editedRelease";
-import { APPLICATION } from "../../../support/fixtures/externalFixture";
-import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { helmApplication } from "../../../support/fakes/fakeArgoCd";
+} from "../../../support/fixtures/editedRelease.ts";
+import { APPLICATION } from "../../../support/fixtures/externalFixture.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { helmApplication } from "../../../support/fakes/fakeArgoCd.ts";
 
 const ignoreDifferences = [{ kind: "Service", jsonPointers: ["/spec/type"] }];
 

@@ -11,10 +11,10 @@ import {
   TYPE_FIELD,
   UI,
   uiService,
-} from "../../../support/fixtures/editedRelease";
-import { FakeHelm } from "../../../support/fakes/fakeHelm";
-import { HelmFixture } from "../../../support/fixtures/helmFixture";
-import { POD, RELEASE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
+} from "../../../support/fixtures/editedRelease.ts";
+import { FakeHelm } from "../../../support/fakes/fakeHelm.ts";
+import { HelmFixture } from "../../../support/fixtures/helmFixture.ts";
+import { POD, RELEASE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 const helm = (): HelmFixture => new HelmFixture("stop");
 const NEWER = { image: `${IMAGE}:2.6.2` };

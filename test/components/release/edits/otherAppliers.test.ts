@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { externalDelivery } from "../../../../components/release/external/externalDelivery";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { findingOf, lastApplied, patchUi } from "../../../support/fixtures/editedRelease";
-import { ExternalFixture } from "../../../support/fixtures/externalFixture";
-import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { externalDelivery } from "../../../../components/release/external/externalDelivery.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { findingOf, lastApplied, patchUi } from "../../../support/fixtures/editedRelease.ts";
+import { ExternalFixture } from "../../../support/fixtures/externalFixture.ts";
+import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
 
 const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";
 const BOTH = [STATEFUL_SET, CONFIG_MAP];

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { stringify } from "yaml";
-import { findOverriddenValues } from "../../../../components/release/edits/overriddenValues";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { refuseOverriddenValues } from "../../../../components/steps/editGuard";
-import { serverSet } from "../../../support/fixtures/editedRelease";
-import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
-import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
+import { findOverriddenValues } from "../../../../components/release/edits/overriddenValues.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { refuseOverriddenValues } from "../../../../components/steps/editGuard.ts";
+import { serverSet } from "../../../support/fixtures/editedRelease.ts";
+import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const NODE_ID = [{ name: "BAO_RAFT_NODE_ID" }];
 const SET = { kind: "StatefulSet", name: "openbao" };

@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
-import { externalFacts } from "../../../../components/release/external/externalFacts";
-import { QUOTA_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions";
+import { externalFacts } from "../../../../components/release/external/externalFacts.ts";
+import { QUOTA_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions.ts";
 import {
   CLUSTER_READS,
   ROUTE_READS,
   LABEL_PERMISSIONS,
   POLICY_READS,
-} from "../../../../docs/generate/gateReads";
-import { permissionName } from "../../../../components/cluster/permission";
-import type { Step } from "../../../../components/run/step";
-import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
-import { carry } from "../../../../components/steps/cutover/carry";
-import { flip } from "../../../../components/steps/cutover/flip";
-import { stop } from "../../../../components/steps/cutover/stop";
-import { askReplicas } from "../../../../components/steps/replicas/askReplicas";
-import { resume } from "../../../../components/steps/land/resume";
-import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
-import { APPLICATION, application, ExternalFixture } from "../../../support/fixtures/externalFixture";
-import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { copyingPods } from "../../../support/fakes/copyingPods";
-import { recordingPermissions } from "../../../support/gate/usedPermissions";
-import { jobsMade } from "../../../support/fakes/jobsEnd";
-import { ARGO_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
-import { simulateTime } from "../../../support/simulatedTime";
+} from "../../../../docs/generate/gateReads.ts";
+import { permissionName } from "../../../../components/cluster/permission.ts";
+import type { Step } from "../../../../components/run/step.ts";
+import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues.ts";
+import { carry } from "../../../../components/steps/cutover/carry.ts";
+import { flip } from "../../../../components/steps/cutover/flip.ts";
+import { stop } from "../../../../components/steps/cutover/stop.ts";
+import { askReplicas } from "../../../../components/steps/replicas/askReplicas.ts";
+import { resume } from "../../../../components/steps/land/resume.ts";
+import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues.ts";
+import { APPLICATION, application, ExternalFixture } from "../../../support/fixtures/externalFixture.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { copyingPods } from "../../../support/fakes/copyingPods.ts";
+import { recordingPermissions } from "../../../support/gate/usedPermissions.ts";
+import { jobsMade } from "../../../support/fakes/jobsEnd.ts";
+import { ARGO_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 describe("the steps with delivery external", () => {
   simulateTime();

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { FILE_SERVER_ANNOTATION } from "../../../../components/release/fileStorage/fileServerRecord";
-import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { resumeAll } from "../../../../components/steps/land/resuming";
-import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
-import { refuseUnlessWayBack } from "../../../../components/steps/rollback/wayBack";
-import { peek } from "../../../support/fixtures/fluxWriters";
-import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { FILE_CONFIG, MovedChartFixture } from "../../../support/fixtures/movedChartFixture";
-import { RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
+import { FILE_SERVER_ANNOTATION } from "../../../../components/release/fileStorage/fileServerRecord.ts";
+import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { resumeAll } from "../../../../components/steps/land/resuming.ts";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";
+import { refuseUnlessWayBack } from "../../../../components/steps/rollback/wayBack.ts";
+import { peek } from "../../../support/fixtures/fluxWriters.ts";
+import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { FILE_CONFIG, MovedChartFixture } from "../../../support/fixtures/movedChartFixture.ts";
+import { RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const recordIn = (fixture: MovedChartFixture) =>
   peek(fixture, RELEASE).metadata.annotations?.[FILE_SERVER_ANNOTATION];

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { OUR_MANAGERS, ownersOf } from "../../../../components/cluster/fieldOwners";
-import { OWNERS_ANNOTATION } from "../../../../components/release/flux/fieldConflicts";
-import { VALUES_ANNOTATION } from "../../../../components/release/values/originalValues";
-import { pause } from "../../../../components/steps/cutover/pause";
-import { roll } from "../../../../components/steps/cutover/roll";
-import { managedBy } from "../../../support/fakes/fakeFields";
-import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
-import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { simulateTime } from "../../../support/simulatedTime";
-import { OWNED_VALUES } from "../../../../components/chart/modes";
+import { OUR_MANAGERS, ownersOf } from "../../../../components/cluster/fieldOwners.ts";
+import { OWNERS_ANNOTATION } from "../../../../components/release/flux/fieldConflicts.ts";
+import { VALUES_ANNOTATION } from "../../../../components/release/values/originalValues.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import { roll } from "../../../../components/steps/cutover/roll.ts";
+import { managedBy } from "../../../support/fakes/fakeFields.ts";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease.ts";
+import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
+import { OWNED_VALUES } from "../../../../components/chart/modes.ts";
 
 const T0 = "2026-11-24T07:00:00Z";
 const OLD = { server: { standalone: { enabled: true, config: "x" }, ha: { replicas: 1 } } };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { applyOnce, upgradeResult } from "../../../../components/release/flux/fluxApply";
-import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery";
-import { RAFT_VALUES, StepFixture, RELEASE } from "../../../support/fixtures/stepContext";
-import { prints } from "../../../support/printed";
-import type { HelmRelease } from "../../../../components/release/flux/helmRelease";
-import { underLease } from "../../../../components/access/underLease";
+import { applyOnce, upgradeResult } from "../../../../components/release/flux/fluxApply.ts";
+import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery.ts";
+import { RAFT_VALUES, StepFixture, RELEASE } from "../../../support/fixtures/stepContext.ts";
+import { prints } from "../../../support/printed.ts";
+import type { HelmRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
 
 type Conditions = NonNullable<NonNullable<HelmRelease["status"]>["conditions"]>;
 

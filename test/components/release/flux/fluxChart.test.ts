@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { requestedChart } from "../../../../components/release/flux/fluxChart";
+import { requestedChart } from "../../../../components/release/flux/fluxChart.ts";
 
 const DIGEST = `sha256:${"ab".repeat(32)}`;
 const INSTALLED = {

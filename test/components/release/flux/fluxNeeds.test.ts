@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { readFluxAccount } from "../../../../components/gate/deliveries/flux/readFluxAccount";
-import { fluxNeeds, missingNeeds, unknownNeed } from "../../../../components/release/flux/fluxNeeds";
-import { FakeKube } from "../../../support/fakes/fakeKube";
+import { readFluxAccount } from "../../../../components/gate/deliveries/flux/readFluxAccount.ts";
+import { fluxNeeds, missingNeeds, unknownNeed } from "../../../../components/release/flux/fluxNeeds.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
 
 const DEPENDENCY = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/openbao/helmreleases/storage";
 const CHARTS = "/apis/source.toolkit.fluxcd.io/v1/namespaces/openbao";

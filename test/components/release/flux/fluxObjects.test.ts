@@ -6,11 +6,11 @@ import {
   substitutes,
   variableValue,
   type Kustomization,
-} from "../../../../components/release/flux/fluxObjects";
-import { commitOf, findSource, sourceOf } from "../../../../components/release/flux/fluxSources";
-import { readFluxVariables } from "../../../../components/release/flux/followedSource";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { StepFixture } from "../../../support/fixtures/stepContext";
+} from "../../../../components/release/flux/fluxObjects.ts";
+import { commitOf, findSource, sourceOf } from "../../../../components/release/flux/fluxSources.ts";
+import { readFluxVariables } from "../../../../components/release/flux/followedSource.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 const SHA = "0123456789abcdef0123456789abcdef01234567";
 const ORIGIN = "org.opencontainers.image.revision";

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { valueIn, VALUES } from "../../../../components/chart/values";
-import { applyRelease } from "../../../../components/release/applyRelease";
-import { PINS_ANNOTATION } from "../../../../components/release/fileStorage/pins";
-import { PAUSED_ANNOTATION } from "../../../../components/release/release";
-import { resumeAll } from "../../../../components/steps/land/resuming";
-import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
-import { peek, READY } from "../../../support/fixtures/fluxWriters";
-import { FILE_CONFIG, MovedChartFixture } from "../../../support/fixtures/movedChartFixture";
-import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
-import { RELEASE } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
+import { valueIn, VALUES } from "../../../../components/chart/values.ts";
+import { applyRelease } from "../../../../components/release/applyRelease.ts";
+import { PINS_ANNOTATION } from "../../../../components/release/fileStorage/pins.ts";
+import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
+import { resumeAll } from "../../../../components/steps/land/resuming.ts";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";
+import { peek, READY } from "../../../support/fixtures/fluxWriters.ts";
+import { FILE_CONFIG, MovedChartFixture } from "../../../support/fixtures/movedChartFixture.ts";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease.ts";
+import { RELEASE } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const PINNED = { server: { standalone: { config: FILE_CONFIG }, image: { tag: "2.6.6" } } };
 

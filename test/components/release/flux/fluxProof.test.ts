@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { Refused, type Step } from "../../../../components/run/step";
-import { pause } from "../../../../components/steps/cutover/pause";
-import { stop } from "../../../../components/steps/cutover/stop";
-import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop";
-import { ownedRelease, OWNER } from "../../../support/fixtures/ownedRelease";
-import { RELEASE, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { moved } from "../../../support/fixtures/rollbackFixture";
-import { fixtures } from "../../../support/fixtures/stepFixtures";
-import { rejection } from "../../../support/refuses";
-import type { HelmRelease } from "../../../../components/release/flux/helmRelease";
+import { Refused, type Step } from "../../../../components/run/step.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import { stop } from "../../../../components/steps/cutover/stop.ts";
+import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop.ts";
+import { ownedRelease, OWNER } from "../../../support/fixtures/ownedRelease.ts";
+import { RELEASE, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { moved } from "../../../support/fixtures/rollbackFixture.ts";
+import { fixtures } from "../../../support/fixtures/stepFixtures.ts";
+import { rejection } from "../../../support/refuses.ts";
+import type { HelmRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 const DEPENDENCY = RELEASE.replace(/openbao$/, "storage");
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { at } from "../../../../components/cluster/fields";
-import { repairValues } from "../../../../components/release/flux/fluxRepair";
-import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
-import { raftLayer } from "../../../../components/release/values/raftLayer";
-import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
-import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { underLease } from "../../../../components/access/underLease";
-import { OWNERS_ANNOTATION, wasOwner } from "../../../../components/release/flux/fieldConflicts";
-import { merged } from "../../../../components/release/values/mergeValues";
+import { at } from "../../../../components/cluster/fields.ts";
+import { repairValues } from "../../../../components/release/flux/fluxRepair.ts";
+import { pauseBroken } from "../../../../components/release/pause/pauseRecord.ts";
+import { raftLayer } from "../../../../components/release/values/raftLayer.ts";
+import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
+import { OWNERS_ANNOTATION, wasOwner } from "../../../../components/release/flux/fieldConflicts.ts";
+import { merged } from "../../../../components/release/values/mergeValues.ts";
 
 const OLD = { server: { standalone: { enabled: true } }, ui: { enabled: true } };
 const RAFT = raftLayer('storage "raft" {}');

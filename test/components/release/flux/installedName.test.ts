@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { installedName } from "../../../../components/release/flux/installedName";
-import { gateRow } from "../../../support/gate/gateRow";
-import { RELEASE, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+import { installedName } from "../../../../components/release/flux/installedName.ts";
+import { gateRow } from "../../../support/gate/gateRow.ts";
+import { RELEASE, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
 
 describe("the StatefulSet that a HelmRelease installs", () => {
   const cases: [spec: object, place: string, why: string | undefined][] = [

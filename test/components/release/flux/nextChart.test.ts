@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { nextFluxChart } from "../../../../components/release/flux/nextChart";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { HELM_CHART, MovedChartFixture } from "../../../support/fixtures/movedChartFixture";
-import { RELEASE } from "../../../support/fixtures/stepContext";
+import { nextFluxChart } from "../../../../components/release/flux/nextChart.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { HELM_CHART, MovedChartFixture } from "../../../support/fixtures/movedChartFixture.ts";
+import { RELEASE } from "../../../support/fixtures/stepContext.ts";
 
 const OCI_REPOSITORY = "/apis/source.toolkit.fluxcd.io/v1/namespaces/openbao/ocirepositories/charts";
 const DIGEST = `sha256:${"0123456789abcdef".repeat(4)}`;

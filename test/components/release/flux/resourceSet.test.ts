@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { permissionName } from "../../../../components/cluster/permission";
-import { ownerPermissions } from "../../../../components/gate/deliveries/flux/ownerPermissions";
-import { fluxLanding } from "../../../../components/release/flux/fluxLanding";
-import { hasApplied } from "../../../../components/release/flux/resourceSet";
-import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
-import { PAUSED_ANNOTATION } from "../../../../components/release/release";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { rollbackState } from "../../../../components/run/rollbackState";
-import { pause } from "../../../../components/steps/cutover/pause";
-import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof";
-import { resume } from "../../../../components/steps/land/resume";
-import { resumeAll } from "../../../../components/steps/land/resuming";
+import { permissionName } from "../../../../components/cluster/permission.ts";
+import { ownerPermissions } from "../../../../components/gate/deliveries/flux/ownerPermissions.ts";
+import { fluxLanding } from "../../../../components/release/flux/fluxLanding.ts";
+import { hasApplied } from "../../../../components/release/flux/resourceSet.ts";
+import { pauseBroken } from "../../../../components/release/pause/pauseRecord.ts";
+import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { rollbackState } from "../../../../components/run/rollbackState.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof.ts";
+import { resume } from "../../../../components/steps/land/resume.ts";
+import { resumeAll } from "../../../../components/steps/land/resuming.ts";
 import {
   operatorFields,
   RESOURCE_SET,
@@ -18,14 +18,14 @@ import {
   SET_LABELS,
   SET_RECONCILE,
   type Live,
-} from "../../../support/fakes/fakeOperator";
-import { fixtureOf, landAndResume, READY } from "../../../support/fixtures/fluxWriters";
-import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
-import { forAnswer, LONG, stepOf } from "../../../support/fixtures/pausedFixture";
-import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
-import { awaitsMerge, refuses } from "../../../support/refuses";
-import { recordingPermissions } from "../../../support/gate/usedPermissions";
-import { underLease } from "../../../../components/access/underLease";
+} from "../../../support/fakes/fakeOperator.ts";
+import { fixtureOf, landAndResume, READY } from "../../../support/fixtures/fluxWriters.ts";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease.ts";
+import { forAnswer, LONG, stepOf } from "../../../support/fixtures/pausedFixture.ts";
+import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { awaitsMerge, refuses } from "../../../support/refuses.ts";
+import { recordingPermissions } from "../../../support/gate/usedPermissions.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
 
 const KUSTOMIZE_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const REQUEST = "reconcile.fluxcd.io/requestedAt";

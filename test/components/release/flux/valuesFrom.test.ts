@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { effectiveValues, type Release } from "../../../../components/release/release";
-import { pathParts, withValuesFrom } from "../../../../components/release/flux/valuesFrom";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { effectiveValues, type Release } from "../../../../components/release/release.ts";
+import { pathParts, withValuesFrom } from "../../../../components/release/flux/valuesFrom.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 const HOME = "/api/v1/namespaces/flux-system";
 

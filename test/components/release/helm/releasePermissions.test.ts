@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { valueOr } from "../../../../components/gate/read/observed";
-import { gateRow } from "../../../support/gate/gateRow";
-import { configOf, helmFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
+import { valueOr } from "../../../../components/gate/read/observed.ts";
+import { gateRow } from "../../../support/gate/gateRow.ts";
+import { configOf, helmFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
 
 const ADMISSION = "admissionregistration.k8s.io";
 /** Objects that the chart creates by default, besides the server. */

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { JOURNAL_NAME } from "../../../../components/cluster/journal";
-import { applyReplicas } from "../../../../components/steps/replicas/applyReplicas";
-import { flip } from "../../../../components/steps/cutover/flip";
-import { pause } from "../../../../components/steps/cutover/pause";
-import { resume } from "../../../../components/steps/land/resume";
-import { roll } from "../../../../components/steps/cutover/roll";
-import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../../../components/release/release";
-import { OWNER } from "../../../support/fixtures/ownedRelease";
-import { RELEASE, RAFT_VALUES, StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { CRON_JOB, stepOf } from "../../../support/fixtures/pausedFixture";
+import { JOURNAL_NAME } from "../../../../components/cluster/journal.ts";
+import { applyReplicas } from "../../../../components/steps/replicas/applyReplicas.ts";
+import { flip } from "../../../../components/steps/cutover/flip.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import { resume } from "../../../../components/steps/land/resume.ts";
+import { roll } from "../../../../components/steps/cutover/roll.ts";
+import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
+import { OWNER } from "../../../support/fixtures/ownedRelease.ts";
+import { RELEASE, RAFT_VALUES, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { CRON_JOB, stepOf } from "../../../support/fixtures/pausedFixture.ts";
 import {
   asFound,
   type Before,
@@ -17,9 +17,9 @@ import {
   landAndResume,
   peek,
   UPGRADE,
-} from "../../../support/fixtures/fluxWriters";
-import { UPGRADE_ANNOTATION } from "../../../../components/release/flux/helmRelease";
-import { handBack } from "../../../../components/steps/land/handBack";
+} from "../../../support/fixtures/fluxWriters.ts";
+import { UPGRADE_ANNOTATION } from "../../../../components/release/flux/helmRelease.ts";
+import { handBack } from "../../../../components/steps/land/handBack.ts";
 
 const JOURNAL = `/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`;
 const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
-import { readJournal } from "../../../../components/cluster/journal";
-import { OWNER_PERMISSIONS } from "../../../../components/gate/deliveries/flux/ownerPermissions";
-import { permissionName } from "../../../../components/cluster/permission";
-import { applyRelease } from "../../../../components/release/applyRelease";
-import { whilePaused } from "../../../../components/release/pause/pauseWatch";
-import { runPhases } from "../../../../components/steps/runStep";
-import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { pause } from "../../../../components/steps/cutover/pause";
-import type { Step } from "../../../../components/run/step";
-import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
-import { RELEASE, SCALE, StepFixture, RAFT_VALUES } from "../../../support/fixtures/stepContext";
+import { readJournal } from "../../../../components/cluster/journal.ts";
+import { OWNER_PERMISSIONS } from "../../../../components/gate/deliveries/flux/ownerPermissions.ts";
+import { permissionName } from "../../../../components/cluster/permission.ts";
+import { applyRelease } from "../../../../components/release/applyRelease.ts";
+import { whilePaused } from "../../../../components/release/pause/pauseWatch.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { APPLYING_ANNOTATION } from "../../../../components/release/release.ts";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import type { Step } from "../../../../components/run/step.ts";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease.ts";
+import { RELEASE, SCALE, StepFixture, RAFT_VALUES } from "../../../support/fixtures/stepContext.ts";
 import {
   CRON_JOB,
   forAnswer,
@@ -19,13 +19,13 @@ import {
   pausedFixture,
   resumeAs,
   stepOf,
-} from "../../../support/fixtures/pausedFixture";
-import { recordingPermissions } from "../../../support/gate/usedPermissions";
-import { refuses } from "../../../support/refuses";
-import { managedBy } from "../../../support/fakes/fakeFields";
-import { HelmFixture } from "../../../support/fixtures/helmFixture";
-import { logTo } from "../../../support/printed";
-import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
+} from "../../../support/fixtures/pausedFixture.ts";
+import { recordingPermissions } from "../../../support/gate/usedPermissions.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { managedBy } from "../../../support/fakes/fakeFields.ts";
+import { HelmFixture } from "../../../support/fixtures/helmFixture.ts";
+import { logTo } from "../../../support/printed.ts";
+import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret.ts";
 
 describe("a running step that needs the pause (F53)", () => {
   let fixture: StepFixture;

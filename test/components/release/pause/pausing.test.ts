@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
-import { isBesideProof } from "../../../support/fakes/startTests";
-import { pause } from "../../../../components/steps/cutover/pause";
-import { resume } from "../../../../components/steps/land/resume";
-import { VALUES_ANNOTATION, valuesRecord } from "../../../../components/release/values/originalValues";
-import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin";
-import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
-import { RELEASE, RAFT_VALUES, StepFixture, JOBS } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { noServer, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { CRON_JOB } from "../../../support/fixtures/pausedFixture";
-import { fixtureOf, landAndResume, peek, READY } from "../../../support/fixtures/fluxWriters";
-import { prints } from "../../../support/printed";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { isBesideProof } from "../../../support/fakes/startTests.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import { resume } from "../../../../components/steps/land/resume.ts";
+import { VALUES_ANNOTATION, valuesRecord } from "../../../../components/release/values/originalValues.ts";
+import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin.ts";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease.ts";
+import { RELEASE, RAFT_VALUES, StepFixture, JOBS } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { noServer, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { CRON_JOB } from "../../../support/fixtures/pausedFixture.ts";
+import { fixtureOf, landAndResume, peek, READY } from "../../../support/fixtures/fluxWriters.ts";
+import { prints } from "../../../support/printed.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 /**
  * The policy helm-release-remediation-retries of devantler-tech/platform sets these values on every write.

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { networkPolicyObject } from "../../../../components/cluster/raftPolicyObjects";
-import { selectorMatchesLabels } from "../../../../components/cluster/selector";
-import { appliedByHelm } from "../../../../components/release/record/appliedByHelm";
-import { locateRelease, renderedName } from "../../../../components/release/locateRelease";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { upgradeArgs } from "../../../../components/release/helm/runHelm";
-import { readDelivery } from "../../../../components/release/detectDelivery";
-import { unusualLabels } from "../../../../components/stages/restrictedDirections";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { releaseSecret } from "../../../support/fixtures/helmRelease";
-import { standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+import { networkPolicyObject } from "../../../../components/cluster/raftPolicyObjects.ts";
+import { selectorMatchesLabels } from "../../../../components/cluster/selector.ts";
+import { appliedByHelm } from "../../../../components/release/record/appliedByHelm.ts";
+import { locateRelease, renderedName } from "../../../../components/release/locateRelease.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { upgradeArgs } from "../../../../components/release/helm/runHelm.ts";
+import { readDelivery } from "../../../../components/release/detectDelivery.ts";
+import { unusualLabels } from "../../../../components/stages/restrictedDirections.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { releaseSecret } from "../../../support/fixtures/helmRelease.ts";
+import { standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
 
 const NS = "openbao";
 const SETS = `/apis/apps/v1/namespaces/${NS}/statefulsets`;

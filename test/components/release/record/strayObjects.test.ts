@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { removeStrayObjects } from "../../../../components/release/record/strayObjects";
-import { HelmFixture, STANDALONE } from "../../../support/fixtures/helmFixture";
-import { RAFT_VALUES } from "../../../support/fixtures/stepContext";
-import { underLease } from "../../../../components/access/underLease";
+import { removeStrayObjects } from "../../../../components/release/record/strayObjects.ts";
+import { HelmFixture, STANDALONE } from "../../../support/fixtures/helmFixture.ts";
+import { RAFT_VALUES } from "../../../support/fixtures/stepContext.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
 
 const SERVICES = "/api/v1/namespaces/openbao/services";
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";

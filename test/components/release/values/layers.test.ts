@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { stringify } from "yaml";
-import { applyLayers, LAYER_KEY } from "../../../../components/release/values/layers";
-import { raftLayer } from "../../../../components/release/values/raftLayer";
+import { applyLayers, LAYER_KEY } from "../../../../components/release/values/layers.ts";
+import { raftLayer } from "../../../../components/release/values/raftLayer.ts";
 
 const RAFT = raftLayer('storage "raft" {}', "helm");
 const layer = { data: { [LAYER_KEY]: stringify(RAFT) } };

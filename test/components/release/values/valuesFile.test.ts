@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
-import { writeValuesFile } from "../../../../components/release/values/valuesFile";
-import { GitFolder } from "../../local/gitFolder";
-import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes";
+import { writeValuesFile } from "../../../../components/release/values/valuesFile.ts";
+import { GitFolder } from "../../local/gitFolder.ts";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes.ts";
 
 describe("the values file that the program writes for the user", () => {
   it("begins with a comment that warns against using it for servers that are not migrated", () => {

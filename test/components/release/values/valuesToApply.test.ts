@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { showValues } from "../../../../components/release/values/valuesToApply";
-import { raftLayer } from "../../../../components/release/values/raftLayer";
-import { APPLICATION, application, ExternalFixture, RAFT } from "../../../support/fixtures/externalFixture";
-import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
-import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { tempFolder } from "../../../support/tempFolder";
-import { merged } from "../../../../components/release/values/mergeValues";
-import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes";
+import { showValues } from "../../../../components/release/values/valuesToApply.ts";
+import { raftLayer } from "../../../../components/release/values/raftLayer.ts";
+import { APPLICATION, application, ExternalFixture, RAFT } from "../../../support/fixtures/externalFixture.ts";
+import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { merged } from "../../../../components/release/values/mergeValues.ts";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes.ts";
 
 const THREE = { server: { ha: { replicas: 3 } } };
 

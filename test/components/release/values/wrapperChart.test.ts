@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { detectWrapper } from "../../../../components/release/values/wrapperChart";
+import { detectWrapper } from "../../../../components/release/values/wrapperChart.ts";
 
 const setOf = (chart: string) => ({
   spec: { template: { metadata: { labels: { "helm.sh/chart": chart } } } },

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { JournalEntry } from "../../../../components/cluster/journal";
+import type { JournalEntry } from "../../../../components/cluster/journal.ts";
 import {
   buildEvidence,
   parseEvidence,
   type Evidence,
   notPassed,
-} from "../../../../components/run/evidence/evidence";
-import { planDifferences, planDigest } from "../../../../components/run/evidence/planDigest";
-import { digestOfProgram, programDigest } from "../../../../components/run/evidence/programDigest";
-import { evidence, journalRun, PLAN, RUN } from "../../../support/fixtures/evidenceBuilder";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../../components/run/evidence/evidence.ts";
+import { planDifferences, planDigest } from "../../../../components/run/evidence/planDigest.ts";
+import { digestOfProgram, programDigest } from "../../../../components/run/evidence/programDigest.ts";
+import { evidence, journalRun, PLAN, RUN } from "../../../support/fixtures/evidenceBuilder.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const AT = "2026-11-24T08:30:00.000Z";
 const faultOf = (value: unknown): string => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../../config";
-import { optionalPermissions } from "../../../../components/gate/permissions/optionalPermissions";
-import { permissionName } from "../../../../components/cluster/permission";
-import { planSteps, stepsForConfig } from "../../../../components/run/plan";
-import { stepInput } from "../../../support/fixtures/stepInputs";
-import { FakeKube } from "../../../support/fakes/fakeKube";
-import { RESEED } from "../../../support/fixtures/carryFixtures";
-import { configOf } from "../../../support/fixtures/gateFixture";
+import { parseConfig } from "../../../../config.ts";
+import { optionalPermissions } from "../../../../components/gate/permissions/optionalPermissions.ts";
+import { permissionName } from "../../../../components/cluster/permission.ts";
+import { planSteps, stepsForConfig } from "../../../../components/run/plan.ts";
+import { stepInput } from "../../../support/fixtures/stepInputs.ts";
+import { FakeKube } from "../../../support/fakes/fakeKube.ts";
+import { RESEED } from "../../../support/fixtures/carryFixtures.ts";
+import { configOf } from "../../../support/fixtures/gateFixture.ts";
 
 const TALOS = { talos: { nodeSubnets: ["10.0.0.0/24"], nodes: ["10.0.0.1"] } };
 const SAMPLE = { externalSecrets: [{ namespace: "apps", name: "db" }] };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
-import { outageSteps, preStopSteps, rollbackOutageSteps } from "../../../../components/run/plan";
-import { PLAN_TEXT, planText } from "../../../support/program/planText";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod.ts";
+import { outageSteps, preStopSteps, rollbackOutageSteps } from "../../../../components/run/plan.ts";
+import { PLAN_TEXT, planText } from "../../../support/program/planText.ts";
 
 describe("the plan of steps", () => {
   it("matches the recorded plan.txt for every migration method", () => {
@@ -10,7 +10,7 @@ describe("the plan of steps", () => {
     assert.equal(
       planText(),
       text,
-      "if the change is wanted, run: node --import tsx test/support/program/planText.ts",
+      "if the change is wanted, run: node test/support/program/planText.ts",
     );
   });
 

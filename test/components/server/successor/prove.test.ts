@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { replacePod, stopAllServers } from "../../../../components/server/podControl";
-import { proveSuccessors } from "../../../../components/server/successor/prove";
-import { NO_COMMAND } from "../../../../components/server/successor/testPod";
-import { answerStartTests, created, isStartTest } from "../../../support/fakes/startTests";
-import { POD, PODS, SCALE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
-import { node } from "../../../support/fixtures/workloadObjects";
-import { refuses } from "../../../support/refuses";
-import { simulateTime } from "../../../support/simulatedTime";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { replacePod, stopAllServers } from "../../../../components/server/podControl.ts";
+import { proveSuccessors } from "../../../../components/server/successor/prove.ts";
+import { NO_COMMAND } from "../../../../components/server/successor/testPod.ts";
+import { answerStartTests, created, isStartTest } from "../../../support/fakes/startTests.ts";
+import { POD, PODS, SCALE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { node } from "../../../support/fixtures/workloadObjects.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 const [CLAIM, VOLUME, NODE] = [

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
-import { proveFollowers } from "../../../../components/server/successor/proveFollowers";
-import { pause } from "../../../../components/steps/cutover/pause";
-import { answerStartTests, created, isBesideProof, isStartTest } from "../../../support/fakes/startTests";
-import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
-import { node } from "../../../support/fixtures/workloadObjects";
-import { refuses } from "../../../support/refuses";
-import { simulateTime } from "../../../support/simulatedTime";
+import { proveFollowers } from "../../../../components/server/successor/proveFollowers.ts";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import { answerStartTests, created, isBesideProof, isStartTest } from "../../../support/fakes/startTests.ts";
+import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { node } from "../../../support/fixtures/workloadObjects.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const labels = { component: "server" };
 const apart = [{ topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: labels } }];

@@ -4,14 +4,14 @@ import {
   OpenBaoUnreachable,
   type OpenBao,
   type OpenBaoReply,
-} from "../../../../components/openbao/openBaoClient";
-import type { AnyContext } from "../../../../components/run/step";
-import { unsealPod } from "../../../../components/server/unseal/giveKey";
-import { readServerState } from "../../../../components/server/serverState";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { underLease } from "../../../../components/access/underLease";
-import { LeaseHeld } from "../../../../components/cluster/lease";
+} from "../../../../components/openbao/openBaoClient.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { unsealPod } from "../../../../components/server/unseal/giveKey.ts";
+import { readServerState } from "../../../../components/server/serverState.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
+import { LeaseHeld } from "../../../../components/cluster/lease.ts";
 
 /** A sealed server that answers each key with the next of `replies`, and is unsealed after `opensAt` keys. */
 function sealedServer(

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { keyBackupName } from "../../../../components/openbao/keys/keySecretWriter";
-import { backUpKeys } from "../../../../components/server/unseal/keyBackup";
-import type { Step } from "../../../../components/run/step";
-import { init } from "../../../../components/steps/cutover/init";
-import { restore } from "../../../../components/steps/cutover/restore";
-import { setAside } from "../../../../components/steps/cutover/setAside";
-import { EmptyStoreFixture, keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { printed } from "../../../support/printed";
+import { keyBackupName } from "../../../../components/openbao/keys/keySecretWriter.ts";
+import { backUpKeys } from "../../../../components/server/unseal/keyBackup.ts";
+import type { Step } from "../../../../components/run/step.ts";
+import { init } from "../../../../components/steps/cutover/init.ts";
+import { restore } from "../../../../components/steps/cutover/restore.ts";
+import { setAside } from "../../../../components/steps/cutover/setAside.ts";
+import { EmptyStoreFixture, keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { printed } from "../../../support/printed.ts";
 
 describe("the old store's keys, which an init Job could overwrite (devantler-tech/platform#1982),", () => {
   let empty: EmptyStoreFixture;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { keyHolderRequest } from "../../../../components/server/unseal/keyHolders";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { commandLine } from "../../../../components/config/commands";
-import { PLACE } from "../../../support/printed";
+import { keyHolderRequest } from "../../../../components/server/unseal/keyHolders.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { commandLine } from "../../../../components/config/commands.ts";
+import { PLACE } from "../../../support/printed.ts";
 
 const UNSEAL = ["operator", "unseal"];
 const WITH_CA = {

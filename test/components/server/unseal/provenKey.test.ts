@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
-import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
-import { provenKey } from "../../../../components/server/unseal/provenKey";
-import { runPhases } from "../../../../components/steps/runStep";
-import { follower } from "../../../../components/steps/replicas/follower";
-import { unseal } from "../../../../components/steps/cutover/unseal";
-import { StepFixture, pausedOnRaft, STEP_KEY } from "../../../support/fixtures/stepContext";
-import { prints } from "../../../support/printed";
-import { assertProven } from "../../../../components/server/unseal/unseal";
-import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop";
-import { restartNodes } from "../../../../components/steps/verify/restartNodes";
-import { asColleague } from "../../../support/takeOver/colleague";
-import { keyFileWith } from "../../../support/fixtures/keyFiles";
-import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
-import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { provesKeys } from "../../../support/fakes/keyProofJobs";
-import { refuses } from "../../../support/refuses";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod.ts";
+import { keyFingerprint } from "../../../../components/openbao/keys/proveKey.ts";
+import { provenKey } from "../../../../components/server/unseal/provenKey.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { follower } from "../../../../components/steps/replicas/follower.ts";
+import { unseal } from "../../../../components/steps/cutover/unseal.ts";
+import { StepFixture, pausedOnRaft, STEP_KEY } from "../../../support/fixtures/stepContext.ts";
+import { prints } from "../../../support/printed.ts";
+import { assertProven } from "../../../../components/server/unseal/unseal.ts";
+import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop.ts";
+import { restartNodes } from "../../../../components/steps/verify/restartNodes.ts";
+import { asColleague } from "../../../support/takeOver/colleague.ts";
+import { keyFileWith } from "../../../support/fixtures/keyFiles.ts";
+import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal.ts";
+import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
+import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 

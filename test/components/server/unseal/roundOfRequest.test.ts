@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { roundOfRequest } from "../../../../components/server/unseal/roundOfRequest";
-import { StepFixture } from "../../../support/fixtures/stepContext";
+import { roundOfRequest } from "../../../../components/server/unseal/roundOfRequest.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 /** Returns a function that asks for one round in a migration with a snapshot drill, and returns its heading. */
 function migration(fixture = new StepFixture("trial")) {

@@ -1,29 +1,29 @@
 import assert from "node:assert/strict";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { NoKey, readUnsealKey } from "../../../../components/openbao/keys/keySecret";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { NoKey, readUnsealKey } from "../../../../components/openbao/keys/keySecret.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
 import {
   inventoryKey,
   loadInventory,
   saveInventory,
-} from "../../../../components/openbao/inventory/inventoryStore";
-import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { hasProvenKey } from "../../../../components/server/unseal/provenKey";
-import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
-import { waitForSealStatus } from "../../../../components/server/serverWaits";
-import { keyProof } from "../../../../components/steps/backup/keyProof";
-import { trial } from "../../../../components/steps/backup/trial";
-import { served } from "../../../support/fakes/comparing";
-import { provesKeys } from "../../../support/fakes/keyProofJobs";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
-import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
-import { STEP_KEY, StepFixture, POD } from "../../../support/fixtures/stepContext";
-import { logTo, printed, prints } from "../../../support/printed";
-import { simulateTime } from "../../../support/simulatedTime";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+} from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { keyFingerprint } from "../../../../components/openbao/keys/proveKey.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { hasProvenKey } from "../../../../components/server/unseal/provenKey.ts";
+import { ensureUnsealed } from "../../../../components/server/unseal/unseal.ts";
+import { waitForSealStatus } from "../../../../components/server/serverWaits.ts";
+import { keyProof } from "../../../../components/steps/backup/keyProof.ts";
+import { trial } from "../../../../components/steps/backup/trial.ts";
+import { served } from "../../../support/fakes/comparing.ts";
+import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
+import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal.ts";
+import { STEP_KEY, StepFixture, POD } from "../../../support/fixtures/stepContext.ts";
+import { logTo, printed, prints } from "../../../support/printed.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 const SECRET = "/api/v1/namespaces/openbao/secrets/openbao-unseal";
 const NAMES = ["a", "b", "c"];

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { alertRules } from "../../../../components/stages/resources/alertRules";
+import { alertRules } from "../../../../components/stages/resources/alertRules.ts";
 
 const rules = alertRules({ namespace: "vault", release: "bao", replicas: 5 }).groups.flatMap(
   (group) => group.rules,

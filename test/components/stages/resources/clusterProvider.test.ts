@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { clusterProvider } from "../../../../components/stages/resources/clusterProvider";
-import { recordResources } from "../../../support/program/recordResources";
+import { clusterProvider } from "../../../../components/stages/resources/clusterProvider.ts";
+import { recordResources } from "../../../support/program/recordResources.ts";
 
 describe("the Kubernetes provider", () => {
   const kubeconfig = process.env["KUBECONFIG"];

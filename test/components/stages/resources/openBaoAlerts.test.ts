@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { OpenBaoAlerts } from "../../../../components/stages/resources/openBaoAlerts";
-import { recordResources, clusterObjects } from "../../../support/program/recordResources";
+import { OpenBaoAlerts } from "../../../../components/stages/resources/openBaoAlerts.ts";
+import { recordResources, clusterObjects } from "../../../support/program/recordResources.ts";
 
 const where = { namespace: "vault", release: "bao" };
 

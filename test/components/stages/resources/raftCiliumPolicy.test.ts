@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { ciliumPolicySpec } from "../../../../components/cluster/raftPolicyObjects";
-import { restrictedDirections } from "../../../../components/stages/restrictedDirections";
-import { openRaftPorts } from "../../../../components/gate/derived/raftPorts";
-import { NetworkStage } from "../../../../components/stages/networkStage";
-import { configOf } from "../../../support/fixtures/gateFixture";
-import { RaftCiliumPolicy } from "../../../../components/stages/resources/raftCiliumPolicy";
-import { RaftNetworkPolicy } from "../../../../components/stages/resources/raftNetworkPolicy";
-import { standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { recordResources, clusterObjects } from "../../../support/program/recordResources";
+import { ciliumPolicySpec } from "../../../../components/cluster/raftPolicyObjects.ts";
+import { restrictedDirections } from "../../../../components/stages/restrictedDirections.ts";
+import { openRaftPorts } from "../../../../components/gate/derived/raftPorts.ts";
+import { NetworkStage } from "../../../../components/stages/networkStage.ts";
+import { configOf } from "../../../support/fixtures/gateFixture.ts";
+import { RaftCiliumPolicy } from "../../../../components/stages/resources/raftCiliumPolicy.ts";
+import { RaftNetworkPolicy } from "../../../../components/stages/resources/raftNetworkPolicy.ts";
+import { standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import { recordResources, clusterObjects } from "../../../support/program/recordResources.ts";
 
 const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const WIDE = "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";

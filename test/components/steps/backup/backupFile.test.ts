@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { backupFile } from "../../../../components/steps/backup/backupFile";
-import { runPhases } from "../../../../components/steps/runStep";
-import { pausedOnRaft, StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { tempFolder } from "../../../support/tempFolder";
+import { backupFile } from "../../../../components/steps/backup/backupFile.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { pausedOnRaft, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("step backup-file", () => {
   const folder = tempFolder("backup");

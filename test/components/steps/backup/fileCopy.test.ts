@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import type { V1Job, V1StatefulSet } from "@kubernetes/client-node";
-import { fileCopy } from "../../../../components/steps/backup/fileCopy";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
-import { fileOfJob, jobsEnd } from "../../../support/fakes/jobsEnd";
-import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
-import { notDone } from "../../../support/refuses";
+import { fileCopy } from "../../../../components/steps/backup/fileCopy.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { fileOfJob, jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { notDone } from "../../../support/refuses.ts";
 
 const running = () => new StepFixture("file-copy");
 

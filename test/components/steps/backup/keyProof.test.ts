@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
-import { readJournal } from "../../../../components/cluster/journal";
-import { readKeySecret } from "../../../../components/openbao/keys/keySecret";
-import { provenKey } from "../../../../components/server/unseal/provenKey";
-import { buildJob } from "../../../../components/jobs/nodeJob";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { keyProof } from "../../../../components/steps/backup/keyProof";
-import { keyProofJob } from "../../../../components/jobs/stepJobs";
-import { podOfJob } from "../../../support/fakes/jobsEnd";
-import { provesKeys } from "../../../support/fakes/keyProofJobs";
-import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { STEP_KEY, StepFixture, JOBS, STATEFUL_SET, KEY_SECRET } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
-import { printed } from "../../../support/printed";
+import { readJournal } from "../../../../components/cluster/journal.ts";
+import { readKeySecret } from "../../../../components/openbao/keys/keySecret.ts";
+import { provenKey } from "../../../../components/server/unseal/provenKey.ts";
+import { buildJob } from "../../../../components/jobs/nodeJob.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { keyProof } from "../../../../components/steps/backup/keyProof.ts";
+import { keyProofJob } from "../../../../components/jobs/stepJobs.ts";
+import { podOfJob } from "../../../support/fakes/jobsEnd.ts";
+import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
+import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
+import { STEP_KEY, StepFixture, JOBS, STATEFUL_SET, KEY_SECRET } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
+import { printed } from "../../../support/printed.ts";
 
 const JOB = `${JOBS}/openbao-raft-key-proof`;
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
-import { runPhases } from "../../../../components/steps/runStep";
-import { reseedCheck } from "../../../../components/steps/backup/reseedCheck";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
-import { refuses } from "../../../support/refuses";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { saveInventory } from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { reseedCheck } from "../../../../components/steps/backup/reseedCheck.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 describe("step reseed-check (I48)", () => {
   async function inventoried(): Promise<StepFixture> {

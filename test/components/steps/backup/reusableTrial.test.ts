@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { reusableTrial, setupDigest } from "../../../../components/steps/backup/reusableTrial";
-import { STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
+import { reusableTrial, setupDigest } from "../../../../components/steps/backup/reusableTrial.ts";
+import { STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 type Fields = Record<string, unknown>;
 

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { randomBytes } from "node:crypto";
-import { JOURNAL_NAME } from "../../../../components/cluster/journal";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { snapshot } from "../../../../components/steps/backup/snapshot";
-import { digestOf } from "../../../../components/openbao/snapshot/snapshotTransfer";
-import { provenKey } from "../../../../components/server/unseal/provenKey";
-import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses, refusesToAct } from "../../../support/refuses";
-import { tempFolder } from "../../../support/tempFolder";
-import { prints } from "../../../support/printed";
-import { concealedKeys } from "../../../support/fixtures/concealedKeys";
+import { JOURNAL_NAME } from "../../../../components/cluster/journal.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { snapshot } from "../../../../components/steps/backup/snapshot.ts";
+import { digestOf } from "../../../../components/openbao/snapshot/snapshotTransfer.ts";
+import { provenKey } from "../../../../components/server/unseal/provenKey.ts";
+import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses, refusesToAct } from "../../../support/refuses.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { prints } from "../../../support/printed.ts";
+import { concealedKeys } from "../../../support/fixtures/concealedKeys.ts";
 
 /** Writes a snapshot that was taken at `taken`, in milliseconds since 1970. */
 function writeSnapshot(file: string, taken: number): void {

@@ -2,30 +2,30 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Job } from "@kubernetes/client-node";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
 import {
   inventoryKey,
   loadInventory,
   saveInventory,
-} from "../../../../components/openbao/inventory/inventoryStore";
-import type { AnyContext } from "../../../../components/run/step";
-import { readControl } from "../../../../components/server/trialRun";
-import { trial, tryWhileStopped } from "../../../../components/steps/backup/trial";
-import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJob";
-import { served } from "../../../support/fakes/comparing";
-import { StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd, jobsEndInTurn } from "../../../support/fakes/jobsEnd";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
-import { tempFolder } from "../../../support/tempFolder";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { prints } from "../../../support/printed";
-import { carry } from "../../../../components/steps/cutover/carry";
-import { runPhases } from "../../../../components/steps/runStep";
-import { trialJobs } from "../../../support/fakes/trialJobs";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
-import { commandsOf, remedyOf } from "../../../../components/config/remedy";
-import { refuses } from "../../../support/refuses";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+} from "../../../../components/openbao/inventory/inventoryStore.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { readControl } from "../../../../components/server/trialRun.ts";
+import { trial, tryWhileStopped } from "../../../../components/steps/backup/trial.ts";
+import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJob.ts";
+import { served } from "../../../support/fakes/comparing.ts";
+import { StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd, jobsEndInTurn } from "../../../support/fakes/jobsEnd.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { prints } from "../../../support/printed.ts";
+import { carry } from "../../../../components/steps/cutover/carry.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { trialJobs } from "../../../support/fakes/trialJobs.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { commandsOf, remedyOf } from "../../../../components/config/remedy.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { merged } from "../../../../components/release/values/mergeValues";
-import { raftLayer } from "../../../../components/release/values/raftLayer";
-import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import { runPhases } from "../../../../components/steps/runStep";
-import { flip } from "../../../../components/steps/cutover/flip";
-import { stop } from "../../../../components/steps/cutover/stop";
-import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
-import { valuesRecord } from "../../../../components/release/values/originalValues";
+import { merged } from "../../../../components/release/values/mergeValues.ts";
+import { raftLayer } from "../../../../components/release/values/raftLayer.ts";
+import { APPLYING_ANNOTATION } from "../../../../components/release/release.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { flip } from "../../../../components/steps/cutover/flip.ts";
+import { stop } from "../../../../components/steps/cutover/stop.ts";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";
+import { valuesRecord } from "../../../../components/release/values/originalValues.ts";
 import {
   JOBS,
   RELEASE,
@@ -15,13 +15,13 @@ import {
   SCALE,
   POD,
   STATEFUL_SET,
-} from "../../../support/fixtures/stepContext";
-import { obeyed } from "../../../support/fixtures/obeyedFixture";
-import { annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { fixtures } from "../../../support/fixtures/stepFixtures";
-import { guardOf, jobsEndInTurn } from "../../../support/fakes/jobsEnd";
-import { prints } from "../../../support/printed";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+} from "../../../support/fixtures/stepContext.ts";
+import { obeyed } from "../../../support/fixtures/obeyedFixture.ts";
+import { annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { fixtures } from "../../../support/fixtures/stepFixtures.ts";
+import { guardOf, jobsEndInTurn } from "../../../support/fakes/jobsEnd.ts";
+import { prints } from "../../../support/printed.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 /** Describes the writes to the cluster, in order. */
 function told(fixture: StepFixture): string[] {

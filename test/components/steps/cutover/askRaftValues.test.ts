@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
-import { resume } from "../../../../components/steps/land/resume";
-import { EXIT, exitCodeOf, runWithNext } from "../../../../components/steps/runStep";
-import { hasValuesRecord } from "../../../../components/release/values/originalValues";
-import { readRelease } from "../../../../components/release/releaseReader";
-import { POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues.ts";
+import { resume } from "../../../../components/steps/land/resume.ts";
+import { EXIT, exitCodeOf, runWithNext } from "../../../../components/steps/runStep.ts";
+import { hasValuesRecord } from "../../../../components/release/values/originalValues.ts";
+import { readRelease } from "../../../../components/release/releaseReader.ts";
+import { POD, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
 import {
   ExternalFixture,
   APPLICATION,
   application,
   appliesWhenAsked,
-} from "../../../support/fixtures/externalFixture";
-import { jobsMade, guardOf } from "../../../support/fakes/jobsEnd";
-import { prints } from "../../../support/printed";
-import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
-import { simulateTime } from "../../../support/simulatedTime";
+} from "../../../support/fixtures/externalFixture.ts";
+import { jobsMade, guardOf } from "../../../support/fakes/jobsEnd.ts";
+import { prints } from "../../../support/printed.ts";
+import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 describe("step ask-raft-values, where another tool applies the chart,", () => {
   simulateTime();

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
-import { migrateJob } from "../../../../components/steps/cutover/runMigrateJob";
-import { carry } from "../../../../components/steps/cutover/carry";
-import { fileCopy } from "../../../../components/steps/backup/fileCopy";
-import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
-import { refusesToAct, notDone } from "../../../support/refuses";
-import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
-import { prints } from "../../../support/printed";
+import { migrateJob } from "../../../../components/steps/cutover/runMigrateJob.ts";
+import { carry } from "../../../../components/steps/cutover/carry.ts";
+import { fileCopy } from "../../../../components/steps/backup/fileCopy.ts";
+import { migrateConfigs } from "../../../../components/jobs/migrateConfigs.ts";
+import { refusesToAct, notDone } from "../../../support/refuses.ts";
+import { StepFixture, JOBS } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { prints } from "../../../support/printed.ts";
 
 const running = () => new StepFixture("file-copy");
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { fenceFileStorage } from "../../../../components/steps/cutover/fenceFileStorage";
-import { JOBS, RAFT_VALUES, StepFixture } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
+import { fenceFileStorage } from "../../../../components/steps/cutover/fenceFileStorage.ts";
+import { JOBS, RAFT_VALUES, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
 
 describe("step fence-file-storage (hazards I1, F68)", () => {
   it("writes the fence file for a migration that an earlier version has landed, and finds nothing to do the second time", async () => {

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { flip } from "../../../../components/steps/cutover/flip";
-import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import { runPhases } from "../../../../components/steps/runStep";
-import { isPaused } from "../../../../components/release/pause/pauseRecord";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { StepFixture, RAFT_VALUES, RELEASE, pausedOnRaft } from "../../../support/fixtures/stepContext";
-import { refusesToAct } from "../../../support/refuses";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
-import { carried, scalings } from "../../../support/fixtures/stepFixtures";
-import { prints } from "../../../support/printed";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { flip } from "../../../../components/steps/cutover/flip.ts";
+import { APPLYING_ANNOTATION } from "../../../../components/release/release.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { isPaused } from "../../../../components/release/pause/pauseRecord.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { StepFixture, RAFT_VALUES, RELEASE, pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import { refusesToAct } from "../../../support/refuses.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { carried, scalings } from "../../../support/fixtures/stepFixtures.ts";
+import { prints } from "../../../support/printed.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 describe("step flip refuses before it writes anything", () => {
   it("if the HelmRelease does not have the values for Raft yet (hazard I4)", () =>

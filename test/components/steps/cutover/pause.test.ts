@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { pause } from "../../../../components/steps/cutover/pause";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { VALUES_ANNOTATION, valuesRecord } from "../../../../components/release/values/originalValues";
-import { refusesToAct } from "../../../support/refuses";
-import { StepFixture, RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext";
-import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { pause } from "../../../../components/steps/cutover/pause.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { VALUES_ANNOTATION, valuesRecord } from "../../../../components/release/values/originalValues.ts";
+import { refusesToAct } from "../../../support/refuses.ts";
+import { StepFixture, RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext.ts";
+import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 describe("step pause refuses before it writes anything", () => {
   it("if the server already runs on Raft and the journal is lost, because nothing would resume Flux (hazard F5)", () =>

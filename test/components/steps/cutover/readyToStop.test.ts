@@ -3,16 +3,16 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Job, V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { keyFacts } from "../../../../components/server/snapshotFile";
-import { stop } from "../../../../components/steps/cutover/stop";
-import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
-import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
-import { tempFolder } from "../../../support/tempFolder";
-import { printed } from "../../../support/printed";
-import { concealedKeys } from "../../../support/fixtures/concealedKeys";
-import { conceal } from "../../../../components/openbao/keys/concealed";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { keyFacts } from "../../../../components/server/snapshotFile.ts";
+import { stop } from "../../../../components/steps/cutover/stop.ts";
+import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { printed } from "../../../support/printed.ts";
+import { concealedKeys } from "../../../support/fixtures/concealedKeys.ts";
+import { conceal } from "../../../../components/openbao/keys/concealed.ts";
 
 const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { mayHaveServed, repeatMigrateJob } from "../../../../components/steps/cutover/repeatMigrateJob";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { carry } from "../../../../components/steps/cutover/carry";
-import { flip } from "../../../../components/steps/cutover/flip";
-import { readServerState } from "../../../../components/server/serverState";
-import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
-import { carried } from "../../../support/fixtures/stepFixtures";
-import { prints } from "../../../support/printed";
+import { mayHaveServed, repeatMigrateJob } from "../../../../components/steps/cutover/repeatMigrateJob.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { carry } from "../../../../components/steps/cutover/carry.ts";
+import { flip } from "../../../../components/steps/cutover/flip.ts";
+import { readServerState } from "../../../../components/server/serverState.ts";
+import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { carried } from "../../../support/fixtures/stepFixtures.ts";
+import { prints } from "../../../support/printed.ts";
 
 const served = async (fixture: StepFixture) =>
   mayHaveServed(fixture.context, await readServerState(fixture.context));

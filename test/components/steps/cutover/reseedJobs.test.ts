@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
-import { runPhases } from "../../../../components/steps/runStep";
-import { reseedJobs } from "../../../../components/steps/cutover/reseedJobs";
-import { reseedCheck } from "../../../../components/steps/backup/reseedCheck";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { StepFixture, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext";
-import { refuses, refusesToAct } from "../../../support/refuses";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { reseedJobs } from "../../../../components/steps/cutover/reseedJobs.ts";
+import { reseedCheck } from "../../../../components/steps/backup/reseedCheck.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { StepFixture, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import { refuses, refusesToAct } from "../../../support/refuses.ts";
 
 describe("step reseed-jobs", () => {
   const BATCH = "/apis/batch/v1/namespaces/openbao";

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { inspect } from "node:util";
-import { OpenBaoUnreachable, NoAnswer } from "../../../../components/openbao/openBaoClient";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { restore } from "../../../../components/steps/cutover/restore";
-import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
+import { OpenBaoUnreachable, NoAnswer } from "../../../../components/openbao/openBaoClient.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { restore } from "../../../../components/steps/cutover/restore.ts";
+import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan.ts";
 import {
   base64,
   CLAIM,
   EmptyStoreFixture,
   THEIRS,
   keySecretOf,
-} from "../../../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET } from "../../../support/fixtures/stepContext";
-import { packed, snapshotParts } from "../../../support/fixtures/snapshotFile";
-import { refuses } from "../../../support/refuses";
+} from "../../../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET } from "../../../support/fixtures/stepContext.ts";
+import { packed, snapshotParts } from "../../../support/fixtures/snapshotFile.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const SEAL = "GET /v1/sys/seal-status";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { runPhases } from "../../../../components/steps/runStep";
-import { roll } from "../../../../components/steps/cutover/roll";
-import { LIVE_COPY } from "../../../../components/steps/cutover/runMigrateJob";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { roll } from "../../../../components/steps/cutover/roll.ts";
+import { LIVE_COPY } from "../../../../components/steps/cutover/runMigrateJob.ts";
 import {
   JOBS,
   RAFT_VALUES,
@@ -9,10 +9,10 @@ import {
   SCALE,
   POD,
   pausedOnRaft,
-} from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
-import { refuses, refusesToAct } from "../../../support/refuses";
-import { scalings } from "../../../support/fixtures/stepFixtures";
+} from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { refuses, refusesToAct } from "../../../support/refuses.ts";
+import { scalings } from "../../../support/fixtures/stepFixtures.ts";
 
 /** The cluster after step flip: the pod template is new, but the pod is still the old one. */
 function flipped(): StepFixture {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { setAside } from "../../../../components/steps/cutover/setAside";
-import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
-import { refuses, refusesToAct } from "../../../support/refuses";
-import { runPhases } from "../../../../components/steps/runStep";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
+import { setAside } from "../../../../components/steps/cutover/setAside.ts";
+import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import { refuses, refusesToAct } from "../../../support/refuses.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
 
 describe("step set-aside refuses before it writes anything", () => {
   it("if the server is still running on the old store (F22)", () =>

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
-import { valuesRecord } from "../../../../components/release/values/originalValues";
-import { rendersRaft } from "../../../../components/server/renderedConfig";
-import { stop } from "../../../../components/steps/cutover/stop";
-import { refuseUnsuitableConfig } from "../../../../components/steps/cutover/suitableConfig";
-import { runPhases } from "../../../../components/steps/runStep";
-import { obeyed } from "../../../support/fixtures/obeyedFixture";
-import { annotated } from "../../../support/fixtures/rollbackFixture";
-import { RAFT_VALUES, SCALE, StepFixture } from "../../../support/fixtures/stepContext";
-import { fixtures } from "../../../support/fixtures/stepFixtures";
-import { refuses } from "../../../support/refuses";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { valuesRecord } from "../../../../components/release/values/originalValues.ts";
+import { rendersRaft } from "../../../../components/server/renderedConfig.ts";
+import { stop } from "../../../../components/steps/cutover/stop.ts";
+import { refuseUnsuitableConfig } from "../../../../components/steps/cutover/suitableConfig.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { obeyed } from "../../../support/fixtures/obeyedFixture.ts";
+import { annotated } from "../../../support/fixtures/rollbackFixture.ts";
+import { RAFT_VALUES, SCALE, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { fixtures } from "../../../support/fixtures/stepFixtures.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const TRANSIT = [
   "inventory-cutover",

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
-import { TRIAL } from "../../../../components/jobs/stepJobs";
-import { expectedRendering, raftTarget } from "../../../../components/release/values/raftTarget";
-import { planConfigTrial } from "../../../../components/server/configTrial";
-import { refuseUntriedConfig } from "../../../../components/steps/cutover/triedConfig";
-import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
-import { jobsEnd, jobsMade } from "../../../support/fakes/jobsEnd";
+import { TRIAL } from "../../../../components/jobs/stepJobs.ts";
+import { expectedRendering, raftTarget } from "../../../../components/release/values/raftTarget.ts";
+import { planConfigTrial } from "../../../../components/server/configTrial.ts";
+import { refuseUntriedConfig } from "../../../../components/steps/cutover/triedConfig.ts";
+import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd, jobsMade } from "../../../support/fakes/jobsEnd.ts";
 
 const HCL =
   '\nui = true\n\nlistener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n\n';

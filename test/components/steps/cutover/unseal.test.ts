@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { unseal } from "../../../../components/steps/cutover/unseal";
-import { runPhases } from "../../../../components/steps/runStep";
-import { refuses, refusesToAct } from "../../../support/refuses";
-import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
-import type { FakePeer } from "../../../support/fakes/fakeOpenBao";
+import { unseal } from "../../../../components/steps/cutover/unseal.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { refuses, refusesToAct } from "../../../support/refuses.ts";
+import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import type { FakePeer } from "../../../support/fakes/fakeOpenBao.ts";
 
 function peer(ordinal: number, address = `openbao-${ordinal}.openbao-internal:8201`): FakePeer {
   return { node_id: `${ordinal}f0e8c1a-1111-4111-8111-111111111111`, address, leader: false, voter: true };

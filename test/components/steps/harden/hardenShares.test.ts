@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { hardenShares } from "../../../../components/steps/harden/hardenShares";
+import { hardenShares } from "../../../../components/steps/harden/hardenShares.ts";
 import {
   failing,
   hardenFixture,
   NO_CONTENT,
   ROOT_TOKEN,
   withData,
-} from "../../../support/fixtures/hardenFixture";
-import { SHARES } from "../../../support/fixtures/initOutputs";
-import { PGP } from "../../../support/fixtures/pgp";
-import { refuses } from "../../../support/refuses";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../support/fixtures/hardenFixture.ts";
+import { SHARES } from "../../../support/fixtures/initOutputs.ts";
+import { PGP } from "../../../support/fixtures/pgp.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const BEGIN = "PUT sys/rotate/root/init";
 const CANCEL = "DELETE sys/rotate/root/init";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { removeOldKey } from "../../../../components/steps/harden/removeOldKey";
-import { sealValues } from "../../../../components/steps/harden/sealValues";
-import { runPhases } from "../../../../components/steps/runStep";
-import { SealFixture } from "../../../support/fixtures/sealFixture";
-import { SECRETS, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { tempFolder } from "../../../support/tempFolder";
+import { removeOldKey } from "../../../../components/steps/harden/removeOldKey.ts";
+import { sealValues } from "../../../../components/steps/harden/sealValues.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { SealFixture } from "../../../support/fixtures/sealFixture.ts";
+import { SECRETS, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const name = "openbao-unseal";
 const SERVER = { name: "openbao" };

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runPhases } from "../../../../components/steps/runStep";
-import { removeOldKey } from "../../../../components/steps/harden/removeOldKey";
-import { readRootToken, readUnsealKey } from "../../../../components/openbao/keys/keySecret";
-import { hexOf, initOutputs, SHARES } from "../../../support/fixtures/initOutputs";
-import { SealFixture } from "../../../support/fixtures/sealFixture";
-import { KEY_SECRET, STATEFUL_SET, STEP_KEY, SECRETS } from "../../../support/fixtures/stepContext";
-import { tempFolder } from "../../../support/tempFolder";
-import { reveal } from "../../../../components/openbao/keys/concealed";
-import { refuses } from "../../../support/refuses";
-import { underLease } from "../../../../components/access/underLease";
-import { OUR_LABELS } from "../../../../components/cluster/fieldOwners";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { removeOldKey } from "../../../../components/steps/harden/removeOldKey.ts";
+import { readRootToken, readUnsealKey } from "../../../../components/openbao/keys/keySecret.ts";
+import { hexOf, initOutputs, SHARES } from "../../../support/fixtures/initOutputs.ts";
+import { SealFixture } from "../../../support/fixtures/sealFixture.ts";
+import { KEY_SECRET, STATEFUL_SET, STEP_KEY, SECRETS } from "../../../support/fixtures/stepContext.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { reveal } from "../../../../components/openbao/keys/concealed.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
+import { OUR_LABELS } from "../../../../components/cluster/fieldOwners.ts";
 
 const TOKEN = "s.canaryCanaryCanary000001";
 const KEPT = `${SECRETS}/openbao-unseal-kept-1`;

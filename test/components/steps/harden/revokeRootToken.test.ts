@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { readUnsealKey } from "../../../../components/openbao/keys/keySecret";
-import { revokeRootToken } from "../../../../components/steps/harden/revokeRootToken";
+import { readUnsealKey } from "../../../../components/openbao/keys/keySecret.ts";
+import { revokeRootToken } from "../../../../components/steps/harden/revokeRootToken.ts";
 import {
   failing,
   hardenFixture,
   NO_CONTENT,
   ROOT_TOKEN,
   withData,
-} from "../../../support/fixtures/hardenFixture";
-import { initOutputs, SHARES } from "../../../support/fixtures/initOutputs";
-import { KEY_SECRET, STEP_KEY } from "../../../support/fixtures/stepContext";
+} from "../../../support/fixtures/hardenFixture.ts";
+import { initOutputs, SHARES } from "../../../support/fixtures/initOutputs.ts";
+import { KEY_SECRET, STEP_KEY } from "../../../support/fixtures/stepContext.ts";
 
 const LOOK_UP = "GET auth/token/lookup-self";
 const REVOKE = "POST auth/token/revoke-orphan";

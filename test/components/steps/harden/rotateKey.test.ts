@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient";
-import { rotateKey } from "../../../../components/steps/harden/rotateKey";
-import { failing, hardenFixture, NO_CONTENT, withData } from "../../../support/fixtures/hardenFixture";
-import { STEP_KEY } from "../../../support/fixtures/stepContext";
+import { OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient.ts";
+import { rotateKey } from "../../../../components/steps/harden/rotateKey.ts";
+import { failing, hardenFixture, NO_CONTENT, withData } from "../../../support/fixtures/hardenFixture.ts";
+import { STEP_KEY } from "../../../support/fixtures/stepContext.ts";
 
 const ROTATE = "POST sys/rotate";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { runPhases } from "../../../../components/steps/runStep";
-import { sealMigration } from "../../../../components/steps/harden/sealMigration";
-import { sealValues } from "../../../../components/steps/harden/sealValues";
-import { SealFixture } from "../../../support/fixtures/sealFixture";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { sealMigration } from "../../../../components/steps/harden/sealMigration.ts";
+import { sealValues } from "../../../../components/steps/harden/sealValues.ts";
+import { SealFixture } from "../../../support/fixtures/sealFixture.ts";
 
 describe("the migration to a new seal (I45)", () => {
   it("restarts the standbys from the highest ordinal down and the former leader last, and leaves all of them unsealed", async () => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { land } from "../../../../components/checkout/landing";
-import { sealValues } from "../../../../components/steps/harden/sealValues";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { STATIC } from "../../../../rehearsal/source/sealValues";
-import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
-import { StepFixture, RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { awaitsMerge } from "../../../support/refuses";
+import { land } from "../../../../components/checkout/landing.ts";
+import { sealValues } from "../../../../components/steps/harden/sealValues.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { STATIC } from "../../../../rehearsal/source/sealValues.ts";
+import { LandingCheckout } from "../../../support/fixtures/landingCheckout.ts";
+import { StepFixture, RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { awaitsMerge } from "../../../support/refuses.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
-import { compareStep } from "../../../../components/steps/inventorySteps";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { comparing } from "../../../support/fakes/comparing";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient.ts";
+import { compareStep } from "../../../../components/steps/inventorySteps.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { comparing } from "../../../support/fakes/comparing.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
 
 /** What a node answers that leads no longer, where it knows who does. */
 const REDIRECT = { status: 307, body: undefined };

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
-import { TOKENS } from "../../../../components/openbao/inventory/compareInventory";
-import { loadInventory, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
-import { compareStep, inventoryStep } from "../../../../components/steps/inventorySteps";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { compareCutover } from "../../../../components/steps/cutover/compareCutover";
-import { comparing } from "../../../support/fakes/comparing";
-import type { ModelContent } from "../../../support/fakes/modelOpenBao";
-import { refuses } from "../../../support/refuses";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod.ts";
+import { TOKENS } from "../../../../components/openbao/inventory/compareInventory.ts";
+import { loadInventory, saveInventory } from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { compareStep, inventoryStep } from "../../../../components/steps/inventorySteps.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { compareCutover } from "../../../../components/steps/cutover/compareCutover.ts";
+import { comparing } from "../../../support/fakes/comparing.ts";
+import type { ModelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 const NOT_COMPARED = /Not compared through the API: the content of 1 mount or path \(cloud\)/;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { compareStep } from "../../../../components/steps/inventorySteps";
-import { runPhases } from "../../../../components/steps/runStep";
-import { comparing } from "../../../support/fakes/comparing";
+import { compareStep } from "../../../../components/steps/inventorySteps.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { comparing } from "../../../support/fakes/comparing.ts";
 
 const step = () => compareStep("compare-verify");
 

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
-import { commandsOf, remedyOf } from "../../../../components/config/remedy";
-import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
-import { pendingIssuers } from "../../../../components/run/issuerRecord";
-import type { AnyContext } from "../../../../components/run/step";
-import { unseal } from "../../../../components/steps/cutover/unseal";
-import { recordOldIssuers, recordRaftIssuers } from "../../../../components/steps/issuer/recordIssuers";
-import { restoreIssuer } from "../../../../components/steps/issuer/restoreIssuer";
-import { runPhases } from "../../../../components/steps/runStep";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
-import { modelContent } from "../../../support/fakes/modelOpenBao";
-import { trialJobs } from "../../../support/fakes/trialJobs";
-import { pausedOnRaft, type Input } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
+import { commandsOf, remedyOf } from "../../../../components/config/remedy.ts";
+import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient.ts";
+import { pendingIssuers } from "../../../../components/run/issuerRecord.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { unseal } from "../../../../components/steps/cutover/unseal.ts";
+import { recordOldIssuers, recordRaftIssuers } from "../../../../components/steps/issuer/recordIssuers.ts";
+import { restoreIssuer } from "../../../../components/steps/issuer/restoreIssuer.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { trialJobs } from "../../../support/fakes/trialJobs.ts";
+import { pausedOnRaft, type Input } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const [OLD, TEAM, NEW] = [
   "https://old.example.test",

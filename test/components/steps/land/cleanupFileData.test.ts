@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { cleanupFileData } from "../../../../components/steps/land/cleanupFileData";
-import { JOBS, type StepFixture } from "../../../support/fixtures/stepContext";
-import { moved } from "../../../support/fixtures/rollbackFixture";
-import { findsDone, notDone, refusesToAct } from "../../../support/refuses";
-import { fakeServer, peer } from "../../../support/fakes/fakeOpenBao";
-import { claimsOfJobs, jobsEnd } from "../../../support/fakes/jobsEnd";
+import { cleanupFileData } from "../../../../components/steps/land/cleanupFileData.ts";
+import { JOBS, type StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { moved } from "../../../support/fixtures/rollbackFixture.ts";
+import { findsDone, notDone, refusesToAct } from "../../../support/refuses.ts";
+import { fakeServer, peer } from "../../../support/fakes/fakeOpenBao.ts";
+import { claimsOfJobs, jobsEnd } from "../../../support/fakes/jobsEnd.ts";
 
 describe("cleanup is refused (hazard F38)", () => {
   const named = (fixture: StepFixture, fileData?: string): StepFixture => {

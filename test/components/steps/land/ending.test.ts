@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { ending } from "../../../../components/steps/land/ending";
-import { oneNode } from "../../../support/fixtures/stepContext";
-import { findsDone, refusesToAct } from "../../../support/refuses";
+import { ending } from "../../../../components/steps/land/ending.ts";
+import { oneNode } from "../../../support/fixtures/stepContext.ts";
+import { findsDone, refusesToAct } from "../../../support/refuses.ts";
 
 async function landed() {
   const fixture = oneNode("ending").rendered("raft");

@@ -6,15 +6,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
-import { land } from "../../../../components/checkout/landing";
-import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof";
-import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { remedyText } from "../../../../components/config/remedy";
-import { PLACE } from "../../../support/printed";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
-import { UNLESS_SHARED } from "../../../../components/release/deliveryAdvice";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod.ts";
+import { land } from "../../../../components/checkout/landing.ts";
+import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof.ts";
+import { LandingCheckout } from "../../../support/fixtures/landingCheckout.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { remedyText } from "../../../../components/config/remedy.ts";
+import { PLACE } from "../../../support/printed.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { UNLESS_SHARED } from "../../../../components/release/deliveryAdvice.ts";
 
 const OWNED: HelmRelease = { metadata: { labels: { "kustomize.toolkit.fluxcd.io/name": "infra" } } };
 

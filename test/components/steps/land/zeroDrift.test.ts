@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { findingOf, giveUp } from "../../../support/fixtures/editedRelease";
-import { PAUSED_ANNOTATION } from "../../../../components/release/release";
-import { driftBeforeResume } from "../../../../components/steps/land/landingPods";
-import { managedBy } from "../../../support/fakes/fakeFields";
+import { findingOf, giveUp } from "../../../support/fixtures/editedRelease.ts";
+import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
+import { driftBeforeResume } from "../../../../components/steps/land/landingPods.ts";
+import { managedBy } from "../../../support/fakes/fakeFields.ts";
 import {
   byFlux,
   CANARY,
@@ -10,12 +10,12 @@ import {
   OWNER,
   snapshot,
   MANIFEST,
-} from "../../../support/fixtures/landedFixture";
-import { RELEASE, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext";
-import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { rejection } from "../../../support/refuses";
-import { printed } from "../../../support/printed";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+} from "../../../support/fixtures/landedFixture.ts";
+import { RELEASE, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext.ts";
+import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { rejection } from "../../../support/refuses.ts";
+import { printed } from "../../../support/printed.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
 const POLICY = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao";

@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { tempFolder } from "../../../support/tempFolder";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 /** One node's ingress firewall, as the fake keeps it. */
 export interface FakeNode {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { PROBE_LABEL } from "../../../../components/cluster/networkPolicies";
-import { addProbePolicies, readProbeAccess } from "../../../../components/steps/network/probeAccess";
-import { POLICIES } from "../../../support/fixtures/gateFixture";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { statefulSet } from "../../../support/fixtures/workloadObjects";
+import { PROBE_LABEL } from "../../../../components/cluster/networkPolicies.ts";
+import { addProbePolicies, readProbeAccess } from "../../../../components/steps/network/probeAccess.ts";
+import { POLICIES } from "../../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { statefulSet } from "../../../support/fixtures/workloadObjects.ts";
 
 const CILIUM = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const CLUSTER_WIDE = "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";

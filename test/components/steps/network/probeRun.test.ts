@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { networkProbe } from "../../../../components/steps/network/networkProbe";
-import { KubeError } from "../../../../components/cluster/kubeClient";
-import { removeProbes } from "../../../../components/steps/network/probeRun";
-import { StepFixture, STATEFUL_SET, PODS } from "../../../support/fixtures/stepContext";
-import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { networkProbe } from "../../../../components/steps/network/networkProbe.ts";
+import { KubeError } from "../../../../components/cluster/kubeClient.ts";
+import { removeProbes } from "../../../../components/steps/network/probeRun.ts";
+import { StepFixture, STATEFUL_SET, PODS } from "../../../support/fixtures/stepContext.ts";
+import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects.ts";
 
 const SCALE = /\/scale$/;
 

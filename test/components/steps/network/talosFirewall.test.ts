@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { armFailpoint, FAILPOINT } from "../../../../components/cluster/failpoint";
-import { runPhases } from "../../../../components/steps/runStep";
-import { Refused, type AnyContext } from "../../../../components/run/step";
-import { talosFirewall } from "../../../../components/steps/network/talosFirewall";
-import { TalosctlError } from "../../../../components/steps/network/talosctl";
-import { FakeTalosctl, type FakeNode } from "./fakeTalosctl";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { underLease } from "../../../../components/access/underLease";
+import { armFailpoint, FAILPOINT } from "../../../../components/cluster/failpoint.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { Refused, type AnyContext } from "../../../../components/run/step.ts";
+import { talosFirewall } from "../../../../components/steps/network/talosFirewall.ts";
+import { TalosctlError } from "../../../../components/steps/network/talosctl.ts";
+import { FakeTalosctl, type FakeNode } from "./fakeTalosctl.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { underLease } from "../../../../components/access/underLease.ts";
 
 const SUBNETS = ["10.0.0.0/24", "fd00::/64"];
 const CLOSED: FakeNode = { policy: "drop", subnets: [] };

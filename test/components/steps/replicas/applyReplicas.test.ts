@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { applyReplicas } from "../../../../components/steps/replicas/applyReplicas";
-import { StepFixture, STATEFUL_SET, oneNode } from "../../../support/fixtures/stepContext";
-import { peer } from "../../../support/fakes/fakeOpenBao";
+import { applyReplicas } from "../../../../components/steps/replicas/applyReplicas.ts";
+import { StepFixture, STATEFUL_SET, oneNode } from "../../../support/fixtures/stepContext.ts";
+import { peer } from "../../../support/fakes/fakeOpenBao.ts";
 
 const BUDGETS = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets";
 const LABELS = { "app.kubernetes.io/name": "openbao", component: "server" };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { askReplicas } from "../../../../components/steps/replicas/askReplicas";
-import { ExternalFixture } from "../../../support/fixtures/externalFixture";
+import { askReplicas } from "../../../../components/steps/replicas/askReplicas.ts";
+import { ExternalFixture } from "../../../support/fixtures/externalFixture.ts";
 
 describe("step ask-replicas, where another tool applies the chart,", () => {
   it("marks both followers as non-voters, and waits until that tool has applied three replicas (H5)", async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { checkSealedFollower } from "../../../../components/steps/replicas/sealedFollower";
-import { fakeServer } from "../../../support/fakes/fakeOpenBao";
-import { StepFixture } from "../../../support/fixtures/stepContext";
+import { checkSealedFollower } from "../../../../components/steps/replicas/sealedFollower.ts";
+import { fakeServer } from "../../../support/fakes/fakeOpenBao.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 const POD = "openbao-1";

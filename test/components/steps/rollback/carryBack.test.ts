@@ -1,19 +1,19 @@
 import type { V1Job } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
-import { otherModeRefusal } from "../../../../components/run/rollbackState";
-import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap";
-import { runPhases } from "../../../../components/steps/runStep";
-import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
-import { JOBS, SCALE, type StepFixture } from "../../../support/fixtures/stepContext";
-import { fileOfJob, jobsEnd, jobsEndInTurn } from "../../../support/fakes/jobsEnd";
-import { refuses } from "../../../support/refuses";
-import { commandsOf } from "../../../../components/config/remedy";
-import { rollback } from "../../../../components/config/commands";
-import { loadInventory } from "../../../../components/openbao/inventory/inventoryStore";
-import { modelContent } from "../../../support/fakes/modelOpenBao";
-import { trialJobs } from "../../../support/fakes/trialJobs";
-import { asColleague } from "../../../support/takeOver/colleague";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+import { otherModeRefusal } from "../../../../components/run/rollbackState.ts";
+import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { moved, noServer } from "../../../support/fixtures/rollbackFixture.ts";
+import { JOBS, SCALE, type StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { fileOfJob, jobsEnd, jobsEndInTurn } from "../../../support/fakes/jobsEnd.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { commandsOf } from "../../../../components/config/remedy.ts";
+import { rollback } from "../../../../components/config/commands.ts";
+import { loadInventory } from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { trialJobs } from "../../../support/fakes/trialJobs.ts";
+import { asColleague } from "../../../support/takeOver/colleague.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
   const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });

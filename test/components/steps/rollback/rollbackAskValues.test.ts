@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
-import { pauseSync } from "../../../../components/release/argocd/argoSync";
-import { hasAutoSync } from "../../../../components/release/argocd/argoApplications";
-import { printed } from "../../../support/printed";
+import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues.ts";
+import { pauseSync } from "../../../../components/release/argocd/argoSync.ts";
+import { hasAutoSync } from "../../../../components/release/argocd/argoApplications.ts";
+import { printed } from "../../../support/printed.ts";
 import {
   APPLICATION,
   application,
   ExternalFixture,
   appliesWhenAsked,
-} from "../../../support/fixtures/externalFixture";
-import { guardOf } from "../../../support/fakes/jobsEnd";
+} from "../../../support/fixtures/externalFixture.ts";
+import { guardOf } from "../../../support/fakes/jobsEnd.ts";
 
 describe("step rollback-ask-values, when another tool applies the chart", () => {
   it("waits for the old Helm values, and has a Job put the fence file on the old file storage meanwhile (F40)", async () => {

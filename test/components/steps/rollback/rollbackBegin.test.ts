@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { isPaused } from "../../../../components/release/pause/pauseRecord";
-import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin";
-import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import type { MethodName } from "../../../../components/config/migrationMethod";
-import { RAFT_VALUES, StepFixture, RELEASE, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext";
-import { annotated, moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { findsDone, refusesToAct } from "../../../support/refuses";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { isPaused } from "../../../../components/release/pause/pauseRecord.ts";
+import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin.ts";
+import { APPLYING_ANNOTATION } from "../../../../components/release/release.ts";
+import type { MethodName } from "../../../../components/config/migrationMethod.ts";
+import { RAFT_VALUES, StepFixture, RELEASE, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import { annotated, moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { findsDone, refusesToAct } from "../../../support/refuses.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 describe("a rollback is refused (hazard F67)", () => {
   it("once the migration has landed, and the error says which writes would be lost", async () => {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { rollbackCompare } from "../../../../components/steps/rollback/rollbackCompare";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { rollbackCompare } from "../../../../components/steps/rollback/rollbackCompare.ts";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 /**
  * Returns a server that is back on file storage, with an inventory of Raft. The steps in `later` were done

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { isMarked } from "../../../../components/release/pause/pauseRecord";
-import { rollbackFlux } from "../../../../components/steps/rollback/rollbackFlux";
-import { PAUSED_ANNOTATION } from "../../../../components/release/release";
-import { StepFixture, RELEASE } from "../../../support/fixtures/stepContext";
-import { findsDone, refusesToAct } from "../../../support/refuses";
-import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { printed } from "../../../support/printed";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { isMarked } from "../../../../components/release/pause/pauseRecord.ts";
+import { rollbackFlux } from "../../../../components/steps/rollback/rollbackFlux.ts";
+import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
+import { StepFixture, RELEASE } from "../../../support/fixtures/stepContext.ts";
+import { findsDone, refusesToAct } from "../../../support/refuses.ts";
+import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { printed } from "../../../support/printed.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 /**
  * Returns a finished rollback with everything still paused. The user had suspended the HelmRelease before the

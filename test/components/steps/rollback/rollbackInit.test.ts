@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { keyBackupName } from "../../../../components/openbao/keys/keySecretWriter";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { rollbackInit } from "../../../../components/steps/rollback/rollbackInit";
-import { CLAIM, keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET, type StepFixture, SECRETS } from "../../../support/fixtures/stepContext";
-import { moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { refuses } from "../../../support/refuses";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { keyBackupName } from "../../../../components/openbao/keys/keySecretWriter.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { rollbackInit } from "../../../../components/steps/rollback/rollbackInit.ts";
+import { CLAIM, keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET, type StepFixture, SECRETS } from "../../../support/fixtures/stepContext.ts";
+import { moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const COPY = keyBackupName({ name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" });
 const keys = (of: string) => keySecretOf(`unseal-key of ${of}`, `root-token of ${of}`);

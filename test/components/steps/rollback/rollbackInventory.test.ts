@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { rollbackInventory } from "../../../../components/steps/rollback/rollbackInventory";
-import { runPhases } from "../../../../components/steps/runStep";
-import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
-import { comparing } from "../../../support/fakes/comparing";
-import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { rollbackInventory } from "../../../../components/steps/rollback/rollbackInventory.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { moved, noServer } from "../../../support/fixtures/rollbackFixture.ts";
+import { comparing } from "../../../support/fakes/comparing.ts";
+import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
 
 describe("step rollback-inventory", () => {
   it("takes a new inventory of Raft after a cancelled rollback, unless the server is already stopped (hazard F67)", async () => {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { rollbackState } from "../../../../components/run/rollbackState";
-import { rollbackKey } from "../../../../components/steps/rollback/rollbackKey";
-import { KEY_SECRET, StepFixture } from "../../../support/fixtures/stepContext";
-import { provesKeys } from "../../../support/fakes/keyProofJobs";
-import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { rejection } from "../../../support/refuses";
-import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
-import { printed } from "../../../support/printed";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { rollbackState } from "../../../../components/run/rollbackState.ts";
+import { rollbackKey } from "../../../../components/steps/rollback/rollbackKey.ts";
+import { KEY_SECRET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
+import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
+import { rejection } from "../../../support/refuses.ts";
+import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
+import { printed } from "../../../support/printed.ts";
 
 const COPY = "openbao-unseal-before-reseed";
 const keys = (unsealKey: string) => keySecretOf(unsealKey, "of-a-test");

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { wantedReplicas } from "../../../../components/release/release";
-import { rollbackState } from "../../../../components/run/rollbackState";
-import { rollbackOneNode } from "../../../../components/steps/rollback/rollbackOneNode";
-import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter";
-import { PODS, RELEASE, SCALE } from "../../../support/fixtures/stepContext";
-import { VotersFixture } from "../../../support/fixtures/votersFixture";
-import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { wantedReplicas } from "../../../../components/release/release.ts";
+import { rollbackState } from "../../../../components/run/rollbackState.ts";
+import { rollbackOneNode } from "../../../../components/steps/rollback/rollbackOneNode.ts";
+import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter.ts";
+import { PODS, RELEASE, SCALE } from "../../../support/fixtures/stepContext.ts";
+import { VotersFixture } from "../../../support/fixtures/votersFixture.ts";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 async function begun(): Promise<VotersFixture> {
   const raft = new VotersFixture("openbao-0");

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter";
-import { noServer } from "../../../support/fixtures/rollbackFixture";
-import { VotersFixture } from "../../../support/fixtures/votersFixture";
-import { prints } from "../../../support/printed";
-import { simulateTime } from "../../../support/simulatedTime";
+import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter.ts";
+import { noServer } from "../../../support/fixtures/rollbackFixture.ts";
+import { VotersFixture } from "../../../support/fixtures/votersFixture.ts";
+import { prints } from "../../../support/printed.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 describe("step rollback-one-voter (hazard F67)", () => {
   simulateTime();

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
-import { rollbackResume } from "../../../../components/steps/rollback/rollbackResume";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { PAUSED_ANNOTATION } from "../../../../components/release/release";
-import { isMarked } from "../../../../components/release/pause/pauseRecord";
-import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import { runPhases } from "../../../../components/steps/runStep";
-import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { refusesToAct } from "../../../support/refuses";
-import { StepFixture, RELEASE, SECRETS } from "../../../support/fixtures/stepContext";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
-import { storeOf } from "../../../support/fixtures/inventoryAccess";
+import { rollbackResume } from "../../../../components/steps/rollback/rollbackResume.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
+import { isMarked } from "../../../../components/release/pause/pauseRecord.ts";
+import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { refusesToAct } from "../../../support/refuses.ts";
+import { StepFixture, RELEASE, SECRETS } from "../../../support/fixtures/stepContext.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 describe("step rollback-resume", () => {
   it("resumes nothing while openbao-0 does not serve from file storage (hazard I1)", async () => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd";
-import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { findsDone, refusesToAct } from "../../../support/refuses";
+import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd.ts";
+import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { findsDone, refusesToAct } from "../../../support/refuses.ts";
 
 describe("the Job of step rollback-set-aside", () => {
   it("runs on the follower's own volume, and the claim's UID is recorded in the journal (hazard I33)", async () => {

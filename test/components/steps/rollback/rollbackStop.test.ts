@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { isBesideProof } from "../../../support/fakes/startTests";
-import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop";
-import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap";
-import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside";
-import { PODS, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext";
-import { moved, CLAIM, threeNodes } from "../../../support/fixtures/rollbackFixture";
-import { refusesToAct } from "../../../support/refuses";
-import { jobsEnd } from "../../../support/fakes/jobsEnd";
-import { printed, prints } from "../../../support/printed";
+import { isBesideProof } from "../../../support/fakes/startTests.ts";
+import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop.ts";
+import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap.ts";
+import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside.ts";
+import { PODS, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext.ts";
+import { moved, CLAIM, threeNodes } from "../../../support/fixtures/rollbackFixture.ts";
+import { refusesToAct } from "../../../support/refuses.ts";
+import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { printed, prints } from "../../../support/printed.ts";
 
 describe("a rollback after a Kubernetes node has failed", () => {
   it("refuses to stop the two remaining servers if the failed node is that of openbao-0, whose volume it needs (F41)", async () => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap";
-import { otherModeRefusal, rollbackState } from "../../../../components/run/rollbackState";
-import { refuses, refusesToAct } from "../../../support/refuses";
-import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
-import { JOBS } from "../../../support/fixtures/stepContext";
-import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd";
+import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap.ts";
+import { otherModeRefusal, rollbackState } from "../../../../components/run/rollbackState.ts";
+import { refuses, refusesToAct } from "../../../support/refuses.ts";
+import { moved, noServer } from "../../../support/fixtures/rollbackFixture.ts";
+import { JOBS } from "../../../support/fixtures/stepContext.ts";
+import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd.ts";
 
 describe("step rollback-swap", () => {
   it("moves no file while a pod exists or may start (hazard F22)", async () => {

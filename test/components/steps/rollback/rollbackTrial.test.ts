@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { assertReadyToKeepWrites } from "../../../../components/steps/rollback/rollbackTrial";
-import { VotersFixture } from "../../../support/fixtures/votersFixture";
+import { assertReadyToKeepWrites } from "../../../../components/steps/rollback/rollbackTrial.ts";
+import { VotersFixture } from "../../../support/fixtures/votersFixture.ts";
 
 describe("the last check before a rollback that keeps the writes stops the servers (hazard F67)", () => {
   it("refuses if a follower has become a voter again", async () => {

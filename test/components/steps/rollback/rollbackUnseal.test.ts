@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { rollbackUnseal } from "../../../../components/steps/rollback/rollbackUnseal";
-import { POD, StepFixture } from "../../../support/fixtures/stepContext";
-import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { rollbackUnseal } from "../../../../components/steps/rollback/rollbackUnseal.ts";
+import { POD, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
 
 describe("step rollback-unseal", () => {
   it("never initialises an empty store (hazard I2)", async () => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
-import { valuesRecord } from "../../../../components/release/values/originalValues";
-import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import { isPaused } from "../../../../components/release/pause/pauseRecord";
-import { refusesToAct } from "../../../support/refuses";
-import { noServer, moved, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
-import { RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext";
-import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";
+import { valuesRecord } from "../../../../components/release/values/originalValues.ts";
+import { APPLYING_ANNOTATION } from "../../../../components/release/release.ts";
+import { isPaused } from "../../../../components/release/pause/pauseRecord.ts";
+import { refusesToAct } from "../../../support/refuses.ts";
+import { noServer, moved, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
+import { RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext.ts";
+import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
 
 describe("step rollback-values", () => {
   it("starts no server before Raft's files are put aside (hazard F40)", () =>

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { at } from "../../../../components/cluster/fields";
-import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
-import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
-import { valueIn, VALUES } from "../../../../components/chart/values";
-import { serverTag } from "../../../../components/release/fileStorage/imageTags";
-import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin";
-import { keepRunningImage, refuseUnlessWayBack } from "../../../../components/steps/rollback/wayBack";
-import { runPhases } from "../../../../components/steps/runStep";
-import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { ArgocdFixture } from "../../../support/fixtures/argocdFixture";
-import { FILE_CONFIG, MovedChartFixture, PEBBLE_CONFIG } from "../../../support/fixtures/movedChartFixture";
-import { RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
+import { at } from "../../../../components/cluster/fields.ts";
+import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret.ts";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";
+import { valueIn, VALUES } from "../../../../components/chart/values.ts";
+import { serverTag } from "../../../../components/release/fileStorage/imageTags.ts";
+import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin.ts";
+import { keepRunningImage, refuseUnlessWayBack } from "../../../../components/steps/rollback/wayBack.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
+import { ArgocdFixture } from "../../../support/fixtures/argocdFixture.ts";
+import { FILE_CONFIG, MovedChartFixture, PEBBLE_CONFIG } from "../../../support/fixtures/movedChartFixture.ts";
+import { RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const upgraded = () => new MovedChartFixture("rollback-begin").fetched("0.30.9").template("2.7.4");
 

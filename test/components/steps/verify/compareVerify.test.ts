@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { compareVerify } from "../../../../components/steps/verify/compareVerify";
-import { comparing } from "../../../support/fakes/comparing";
+import { compareVerify } from "../../../../components/steps/verify/compareVerify.ts";
+import { comparing } from "../../../support/fakes/comparing.ts";
 
 describe("step compare-verify, if step carry has already verified the copied data,", () => {
   async function carried() {

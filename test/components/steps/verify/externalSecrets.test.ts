@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { runPhases } from "../../../../components/steps/runStep";
-import type { AnyContext } from "../../../../components/run/step";
-import { externalSecrets, FORCE_SYNC } from "../../../../components/steps/verify/externalSecrets";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { rejection } from "../../../support/refuses";
-import { simulateTime } from "../../../support/simulatedTime";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import type { AnyContext } from "../../../../components/run/step.ts";
+import { externalSecrets, FORCE_SYNC } from "../../../../components/steps/verify/externalSecrets.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { rejection } from "../../../support/refuses.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const OLD = "2026-11-24T09:00:00Z";
 const SAMPLE = { namespace: "apps", name: "db" };

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import type { V1Service } from "@kubernetes/client-node";
-import { kubectl } from "../../../../components/config/commands";
-import { commandsOf, remedyOf } from "../../../../components/config/remedy";
-import { rejection } from "../../../support/refuses";
-import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
-import { leaderAfterElection } from "../../../../components/server/leader";
-import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao";
-import { SERVER_LABELS, StepFixture, oneNode } from "../../../support/fixtures/stepContext";
-import { prints } from "../../../support/printed";
-import { simulateTime } from "../../../support/simulatedTime";
+import { kubectl } from "../../../../components/config/commands.ts";
+import { commandsOf, remedyOf } from "../../../../components/config/remedy.ts";
+import { rejection } from "../../../support/refuses.ts";
+import { failoverDrill } from "../../../../components/steps/verify/failoverDrill.ts";
+import { leaderAfterElection } from "../../../../components/server/leader.ts";
+import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { SERVER_LABELS, StepFixture, oneNode } from "../../../support/fixtures/stepContext.ts";
+import { prints } from "../../../support/printed.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { planImageTest } from "../../../../components/steps/verify/imageTest";
-import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { oneNode } from "../../../support/fixtures/stepContext";
-import { prints } from "../../../support/printed";
-import { refuses } from "../../../support/refuses";
+import { planImageTest } from "../../../../components/steps/verify/imageTest.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { oneNode } from "../../../support/fixtures/stepContext.ts";
+import { prints } from "../../../support/printed.ts";
+import { refuses } from "../../../support/refuses.ts";
 
 const LOG = "/openbao/logs/audit.log";
 const device = (file_path: string, format = "json") => ({ type: "file", options: { file_path, format } });

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import type { V1Service } from "@kubernetes/client-node";
-import { merged } from "../../../../components/release/values/mergeValues";
-import { rollingRestart } from "../../../../components/server/restartInTurn";
-import { runPhases } from "../../../../components/steps/runStep";
-import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
-import { restartNodes } from "../../../../components/steps/verify/restartNodes";
-import { fakeServer, intercepted, type FakePeer } from "../../../support/fakes/fakeOpenBao";
-import { configOf, raftFixtureAfter } from "../../../support/fixtures/gateFixture";
-import { sealed, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates";
+import { merged } from "../../../../components/release/values/mergeValues.ts";
+import { rollingRestart } from "../../../../components/server/restartInTurn.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { failoverDrill } from "../../../../components/steps/verify/failoverDrill.ts";
+import { restartNodes } from "../../../../components/steps/verify/restartNodes.ts";
+import { fakeServer, intercepted, type FakePeer } from "../../../support/fakes/fakeOpenBao.ts";
+import { configOf, raftFixtureAfter } from "../../../support/fixtures/gateFixture.ts";
+import { sealed, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates.ts";
 import {
   PODS,
   SERVER_LABELS,
   STATEFUL_SET,
   StepFixture,
   type Input,
-} from "../../../support/fixtures/stepContext";
-import { simulateTime } from "../../../support/simulatedTime";
+} from "../../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
 const SERVICE = "/api/v1/namespaces/openbao/services/openbao";

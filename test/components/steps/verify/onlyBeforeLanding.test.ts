@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { compareRestarted } from "../../../../components/steps/verify/compareRestarted";
-import { restartNodes } from "../../../../components/steps/verify/restartNodes";
-import { pausedOnRaft } from "../../../support/fixtures/stepContext";
+import { compareRestarted } from "../../../../components/steps/verify/compareRestarted.ts";
+import { restartNodes } from "../../../../components/steps/verify/restartNodes.ts";
+import { pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
 
 describe("of the steps of stage verify that release 0.1.0 did not have,", () => {
   for (const step of [restartNodes, compareRestarted]) {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import type { V1StatefulSet, V1Job } from "@kubernetes/client-node";
-import { services } from "../../../../components/steps/verify/services";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
-import { runPhases } from "../../../../components/steps/runStep";
-import { logsOnVolume } from "../../../../components/steps/auditVolumes";
-import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
-import { statefulSet } from "../../../support/fixtures/workloadObjects";
-import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
-import { fakeServer, intercepted } from "../../../support/fakes/fakeOpenBao";
-import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/fakes/jobsEnd";
-import { logTo } from "../../../support/printed";
+import { services } from "../../../../components/steps/verify/services.ts";
+import type { KubeObject } from "../../../../components/cluster/kubeObject.ts";
+import { runPhases } from "../../../../components/steps/runStep.ts";
+import { logsOnVolume } from "../../../../components/steps/auditVolumes.ts";
+import { StepFixture, JOBS } from "../../../support/fixtures/stepContext.ts";
+import { statefulSet } from "../../../support/fixtures/workloadObjects.ts";
+import { STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
+import { fakeServer, intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/fakes/jobsEnd.ts";
+import { logTo } from "../../../support/printed.ts";
 
 const LOG = "audit.log";
 const NS = "/api/v1/namespaces/openbao";

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { buildJob } from "../../../../components/jobs/nodeJob";
-import { deadMounts } from "../../../../components/openbao/deadMounts";
-import { compareCopy } from "../../../../components/steps/verify/compareSnapshot";
-import { refuseDeadMounts } from "../../../../components/steps/verify/imageTest";
-import { saveVerifiedSnapshot } from "../../../../components/steps/verify/snapshotDrill";
-import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
-import { oneNode, StepFixture } from "../../../support/fixtures/stepContext";
-import { refuses } from "../../../support/refuses";
-import { tempFolder } from "../../../support/tempFolder";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
+import { buildJob } from "../../../../components/jobs/nodeJob.ts";
+import { deadMounts } from "../../../../components/openbao/deadMounts.ts";
+import { compareCopy } from "../../../../components/steps/verify/compareSnapshot.ts";
+import { refuseDeadMounts } from "../../../../components/steps/verify/imageTest.ts";
+import { saveVerifiedSnapshot } from "../../../../components/steps/verify/snapshotDrill.ts";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
+import { oneNode, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { refuses } from "../../../support/refuses.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 /**
  * Builds an inventory from names and contents. A name that begins with "auth/" is a setting, any other a

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync, sign } from "node:crypto";
-import type { ApiClient, Reply } from "../apiClient";
+import type { ApiClient, Reply } from "../apiClient.ts";
 
 /**
  * Creates an ACME account with one order. No challenge is accepted, so the server contacts nobody.

@@ -1,9 +1,9 @@
 // Gives every built-in auth method settings that differ from its defaults, and items of every kind.
 import { generateKeyPairSync } from "node:crypto";
-import { textAt } from "../../../../components/cluster/fields";
-import type { ApiClient } from "../apiClient";
-import { HAS_DIRECTORIES } from "./fillEngines";
-import { writeAll, type Filling } from "./filling";
+import { textAt } from "../../../../components/cluster/fields.ts";
+import type { ApiClient } from "../apiClient.ts";
+import { HAS_DIRECTORIES } from "./fillEngines.ts";
+import { writeAll, type Filling } from "./filling.ts";
 
 /** Each method is enabled at a path that is named after its type. The type `oidc` is another name for `jwt`. */
 const AUTH_METHODS = [

@@ -1,9 +1,9 @@
 // Gives every built-in secrets engine settings that differ from its defaults, and items of every kind.
-import { textAt } from "../../../../components/cluster/fields";
-import { isBaoSince } from "../../../support/realServer/baoBinary";
-import type { ApiClient } from "../apiClient";
-import { placeAcmeOrder } from "./acmeOrder";
-import { writeAll, type Filling } from "./filling";
+import { textAt } from "../../../../components/cluster/fields.ts";
+import { isBaoSince } from "../../../support/realServer/baoBinary.ts";
+import type { ApiClient } from "../apiClient.ts";
+import { placeAcmeOrder } from "./acmeOrder.ts";
+import { writeAll, type Filling } from "./filling.ts";
 
 /** Each engine is mounted at a path that is named after its type. */
 const ENGINES = "database kubernetes kv kv-v2 pki rabbitmq ssh totp transit".split(" ");

@@ -1,6 +1,6 @@
 // Fills the identity store: entities and groups, identity tokens, the OIDC provider, and MFA.
-import { textAt } from "../../../../components/cluster/fields";
-import { writeAll, type Filling } from "./filling";
+import { textAt } from "../../../../components/cluster/fields.ts";
+import { writeAll, type Filling } from "./filling.ts";
 
 export const ISSUER = "https://issuer.test";
 

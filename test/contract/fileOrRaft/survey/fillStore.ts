@@ -1,12 +1,12 @@
 import { createServer } from "node:http";
-import { afterTests, listen } from "../../../support/cleanUp";
-import { FakePostgres } from "../../fakePostgres";
-import { enableAuthMethods, fillAuthMethods } from "./fillAuthMethods";
-import { enableEngines, fillEngines } from "./fillEngines";
-import { fillIdentity } from "./fillIdentity";
-import type { Filling } from "./filling";
-import { fillRootSystem, fillSystem } from "./fillSystem";
-import type { SurveyedServer } from "./surveyedServer";
+import { afterTests, listen } from "../../../support/cleanUp.ts";
+import { FakePostgres } from "../../fakePostgres.ts";
+import { enableAuthMethods, fillAuthMethods } from "./fillAuthMethods.ts";
+import { enableEngines, fillEngines } from "./fillEngines.ts";
+import { fillIdentity } from "./fillIdentity.ts";
+import type { Filling } from "./filling.ts";
+import { fillRootSystem, fillSystem } from "./fillSystem.ts";
+import type { SurveyedServer } from "./surveyedServer.ts";
 
 const CHILD = "team";
 export const NAMESPACES: readonly string[] = ["", `${CHILD}/`];

@@ -1,7 +1,7 @@
 // Writes the policies, quotas and other settings below sys/.
 import { createHash } from "node:crypto";
-import { isBaoSince } from "../../../support/realServer/baoBinary";
-import { writeAll, type Filling } from "./filling";
+import { isBaoSince } from "../../../support/realServer/baoBinary.ts";
+import { writeAll, type Filling } from "./filling.ts";
 
 /** The catalog accepts this program, although it is no plugin. It is never mounted. */
 export const PLUGIN = { command: "plugin", text: "#!/bin/sh\nexit 1\n" };

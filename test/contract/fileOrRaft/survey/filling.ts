@@ -1,4 +1,4 @@
-import type { ApiClient } from "../apiClient";
+import type { ApiClient } from "../apiClient.ts";
 
 /** The context in which one namespace is filled. */
 export interface Filling {

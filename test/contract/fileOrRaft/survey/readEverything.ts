@@ -1,9 +1,9 @@
 // Reads every path that OpenBao's own OpenAPI document lists with GET or LIST.
-import { at, booleanAt, isMap, listAt, textAt, textsAt } from "../../../../components/cluster/fields";
-import { canonicalJson } from "../../../../components/openbao/inventory/digester";
-import { without } from "../../../../components/openbao/inventory/settledFields";
-import type { ApiClient } from "../apiClient";
-import { isIn, NOT_READ, PARAMETERS, unstableFields } from "./pathTables";
+import { at, booleanAt, isMap, listAt, textAt, textsAt } from "../../../../components/cluster/fields.ts";
+import { canonicalJson } from "../../../../components/openbao/inventory/digester.ts";
+import { without } from "../../../../components/openbao/inventory/settledFields.ts";
+import type { ApiClient } from "../apiClient.ts";
+import { isIn, NOT_READ, PARAMETERS, unstableFields } from "./pathTables.ts";
 
 export interface Operation {
   readonly method: "GET" | "LIST";

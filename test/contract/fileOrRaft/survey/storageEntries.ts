@@ -1,6 +1,6 @@
-import { textsAt } from "../../../../components/cluster/fields";
-import { storedEntries } from "../../../../components/openbao/snapshot/snapshotEntries";
-import type { SurveyedServer } from "./surveyedServer";
+import { textsAt } from "../../../../components/cluster/fields.ts";
+import { storedEntries } from "../../../../components/openbao/snapshot/snapshotEntries.ts";
+import type { SurveyedServer } from "./surveyedServer.ts";
 
 /** Returns the key of every entry of a server on Raft. */
 export async function raftKeys(server: SurveyedServer): Promise<readonly string[]> {

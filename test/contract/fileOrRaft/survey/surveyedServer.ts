@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { conceal } from "../../../../components/openbao/keys/concealed";
-import { joinMountTables, repairMountTables } from "../../../../components/openbao/mountTables";
-import { unseal } from "../../../../components/openbao/openBaoStatus";
-import { mountsOfCopy } from "../../../../components/openbao/passiveEngines";
-import type { RunningTestServer } from "../../../../components/server/testServer";
-import { streamSnapshotToCopy } from "../../../../components/server/rollbackTrialRun";
-import { freePort } from "../../../../rehearsal/tools/freePort";
-import { StepFixture } from "../../../support/fixtures/stepContext";
-import { JobScript } from "../../../support/jobScripts/jobScript";
-import { baoBinary, ensureBao } from "../../../support/realServer/baoBinary";
+import { conceal } from "../../../../components/openbao/keys/concealed.ts";
+import { joinMountTables, repairMountTables } from "../../../../components/openbao/mountTables.ts";
+import { unseal } from "../../../../components/openbao/openBaoStatus.ts";
+import { mountsOfCopy } from "../../../../components/openbao/passiveEngines.ts";
+import type { RunningTestServer } from "../../../../components/server/testServer.ts";
+import { streamSnapshotToCopy } from "../../../../components/server/rollbackTrialRun.ts";
+import { freePort } from "../../../../rehearsal/tools/freePort.ts";
+import { StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { JobScript } from "../../../support/jobScripts/jobScript.ts";
+import { baoBinary, ensureBao } from "../../../support/realServer/baoBinary.ts";
 import {
   FILE_STORAGE,
   initialised,
@@ -18,11 +18,11 @@ import {
   RealBao,
   SOURCE_STORAGE,
   type Keys,
-} from "../../../support/realServer/realBao";
-import { tempFolder } from "../../../support/tempFolder";
-import { runTrial, type TrialOptions } from "../../../support/jobScripts/trialScript";
-import { ApiClient } from "../apiClient";
-import { PLUGIN } from "./fillSystem";
+} from "../../../support/realServer/realBao.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { runTrial, type TrialOptions } from "../../../support/jobScripts/trialScript.ts";
+import { ApiClient } from "../apiClient.ts";
+import { PLUGIN } from "./fillSystem.ts";
 
 /**
  * One real OpenBao, whose volume the Jobs' scripts move to Raft and back. It keeps its address, so that the answers that

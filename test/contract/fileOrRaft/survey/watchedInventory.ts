@@ -1,6 +1,6 @@
-import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { takeInventory } from "../../../../components/openbao/inventory/inventory";
-import type { OpenBao } from "../../../../components/openbao/openBaoClient";
+import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
+import type { OpenBao } from "../../../../components/openbao/openBaoClient.ts";
 
 export interface WatchedInventory {
   readonly inventory: Inventory;

@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { CANARY } from "../../../../rehearsal/source/content";
-import { filesWith, encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
-import { tempFolder } from "../../../support/tempFolder";
+import { CANARY } from "../../../../rehearsal/source/content.ts";
+import { filesWith, encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 const SECRET = "canary-7Qk/2+x=end";
 
@@ -43,7 +43,7 @@ describe("the rehearsal's scan for leaked secrets", () => {
 
   // The scripts of the Jobs appear in the API server's audit log, so a marker in them would fail every rehearsal.
   it("does not find the marker in the program's own source files", () => {
-    assert.deepEqual(filesWith(encodingsOf(CANARY), [join(__dirname, "../../../../components")]), []);
+    assert.deepEqual(filesWith(encodingsOf(CANARY), [join(import.meta.dirname, "../../../../components")]), []);
   });
 
   it("finds a secret in a gzip file", () => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { readKeyFile } from "../../../../components/openbao/keys/keyFile";
-import { secretsWith, spellingsOf } from "../../../../rehearsal/claims/leaks/outsideKeys";
-import { writeKeyFile } from "../../../../rehearsal/keyHolders/keyFile";
-import { keyShares } from "../../../support/fixtures/sharedSeal";
-import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
-import { tempFolder } from "../../../support/tempFolder";
-import { revealed } from "../../../support/fixtures/concealedKeys";
+import { readKeyFile } from "../../../../components/openbao/keys/keyFile.ts";
+import { secretsWith, spellingsOf } from "../../../../rehearsal/claims/leaks/outsideKeys.ts";
+import { writeKeyFile } from "../../../../rehearsal/keyHolders/keyFile.ts";
+import { keyShares } from "../../../support/fixtures/sharedSeal.ts";
+import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
+import { revealed } from "../../../support/fixtures/concealedKeys.ts";
 
 describe("the rehearsal's search for keys that have leaked from its key file", () => {
   it("finds Kubernetes Secrets that contain a key share, the combined key or a copy of the file", async () => {

@@ -8,16 +8,16 @@ import {
   type GitServer,
   cgiEnvironment,
   cgiHead,
-} from "../../../../rehearsal/standins/gitServer/gitServer";
+} from "../../../../rehearsal/standins/gitServer/gitServer.ts";
 import {
   hasBranch,
   serverModeOnMain,
   publish,
   squashMerge,
-} from "../../../../rehearsal/flux/reviewedRepository";
-import { makePlatformCheckout } from "../../../../rehearsal/source/platformCheckout";
-import { HELM_RELEASE_FILE } from "../../../../rehearsal/source/platformFiles";
-import { tempFolder } from "../../../support/tempFolder";
+} from "../../../../rehearsal/flux/reviewedRepository.ts";
+import { makePlatformCheckout } from "../../../../rehearsal/source/platformCheckout.ts";
+import { HELM_RELEASE_FILE } from "../../../../rehearsal/source/platformFiles.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 describe("the rehearsal's Git server", () => {
   let dir: string;

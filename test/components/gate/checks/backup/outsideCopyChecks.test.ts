@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { JournalEntry } from "../../../../../components/cluster/journal";
-import { checks } from "../../../../../components/gate/checks/checks";
-import { known } from "../../../../../components/gate/read/observed";
-import { parseConfig } from "../../../../../config";
-import { configOf, raftFixture, standaloneFixture } from "../../../../support/fixtures/gateFixture";
-import { PERMISSIONS } from "../planted/tokenHazards";
+import type { JournalEntry } from "../../../../../components/cluster/journal.ts";
+import { checks } from "../../../../../components/gate/checks/checks.ts";
+import { known } from "../../../../../components/gate/read/observed.ts";
+import { parseConfig } from "../../../../../config.ts";
+import { configOf, raftFixture, standaloneFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { PERMISSIONS } from "../planted/tokenHazards.ts";
 
 const SNAPSHOT = { backup: { snapshotFile: "a.snap" } };
 const CLEANUP = { stage: "land", cleanup: { fileData: "data-openbao-0" } };

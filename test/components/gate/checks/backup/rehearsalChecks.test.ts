@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { planPartsOf } from "../../../../../components/gate/derived/planParts";
-import type { RehearsalView } from "../../../../../components/gate/read/backup/readRehearsal";
-import { blocks } from "../../../../../components/gate/report";
-import type { PlanParts } from "../../../../../components/run/evidence/planDigest";
-import { evidence, PLAN } from "../../../../support/fixtures/evidenceBuilder";
+import { planPartsOf } from "../../../../../components/gate/derived/planParts.ts";
+import type { RehearsalView } from "../../../../../components/gate/read/backup/readRehearsal.ts";
+import { blocks } from "../../../../../components/gate/report.ts";
+import type { PlanParts } from "../../../../../components/run/evidence/planDigest.ts";
+import { evidence, PLAN } from "../../../../support/fixtures/evidenceBuilder.ts";
 import {
   configOf,
   inProduction,
@@ -16,13 +16,13 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { STAGES } from "../../../../../components/config/configSchema";
-import { rehearsedStages } from "../../../../../components/gate/checks/backup/rehearsalChecks";
-import { runPhases } from "../../../../../components/steps/runStep";
-import { passed } from "../../../../../components/steps/passed";
-import { StepFixture } from "../../../../support/fixtures/stepContext";
-import { landed } from "../../../../support/fixtures/movedStates";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { STAGES } from "../../../../../components/config/configSchema.ts";
+import { rehearsedStages } from "../../../../../components/gate/checks/backup/rehearsalChecks.ts";
+import { runPhases } from "../../../../../components/steps/runStep.ts";
+import { passed } from "../../../../../components/steps/passed.ts";
+import { StepFixture } from "../../../../support/fixtures/stepContext.ts";
+import { landed } from "../../../../support/fixtures/movedStates.ts";
 
 const JOURNAL = `${NS}/configmaps/openbao-raft-migration-journal`;
 /** The fixtures' present time is 2026-11-24T09:00:00Z. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
-import { NS, SECRET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
+import { NS, SECRET, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
 import {
   addBackup,
   addDataUpload,
@@ -10,7 +10,7 @@ import {
   uidAt,
   VELERO,
   veleroFixture,
-} from "../../../../support/fixtures/veleroFixtures";
+} from "../../../../support/fixtures/veleroFixtures.ts";
 
 const SNAPSHOTS = "/apis/snapshot.storage.k8s.io/v1";
 const AUDIT_CLAIM = `${NS}/persistentvolumeclaims/audit-openbao-0`;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { checks } from "../../../../../components/gate/checks/checks";
-import { evaluate } from "../../../../../components/gate/evaluate";
-import { blocks } from "../../../../../components/gate/report";
-import { readAccess } from "../../../../../components/gate/read/cluster/readAccess";
-import { PERMISSIONS } from "../../../../../components/gate/permissions/permissions";
-import { configOf, standaloneFixture, RELEASE } from "../../../../support/fixtures/gateFixture";
+import { checks } from "../../../../../components/gate/checks/checks.ts";
+import { evaluate } from "../../../../../components/gate/evaluate.ts";
+import { blocks } from "../../../../../components/gate/report.ts";
+import { readAccess } from "../../../../../components/gate/read/cluster/readAccess.ts";
+import { PERMISSIONS } from "../../../../../components/gate/permissions/permissions.ts";
+import { configOf, standaloneFixture, RELEASE } from "../../../../support/fixtures/gateFixture.ts";
 
 interface Review {
   readonly spec: { readonly resourceAttributes: Readonly<Record<string, string | undefined>> };

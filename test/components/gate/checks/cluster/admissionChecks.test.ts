@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { checks } from "../../../../../components/gate/checks/checks";
-import { podNeeds, quotaView, shortages } from "../../../../../components/cluster/quota";
-import { readClusterState } from "../../../../../components/gate/read/clusterState";
-import { startProbes } from "../../../../../components/steps/network/probeRun";
-import { testVolumes } from "../../../../../components/steps/auditVolumes";
-import { podOfSet } from "../../../../../components/server/nextPod";
-import { withImageUser } from "../../../../../components/jobs/podSecurity";
-import { probePods } from "../../../../../components/jobs/probePods";
-import { fileCopy } from "../../../../../components/steps/backup/fileCopy";
-import { refuse } from "../planted/admissionHazards";
-import { gateRow } from "../../../../support/gate/gateRow";
+import { checks } from "../../../../../components/gate/checks/checks.ts";
+import { podNeeds, quotaView, shortages } from "../../../../../components/cluster/quota.ts";
+import { readClusterState } from "../../../../../components/gate/read/clusterState.ts";
+import { startProbes } from "../../../../../components/steps/network/probeRun.ts";
+import { testVolumes } from "../../../../../components/steps/auditVolumes.ts";
+import { podOfSet } from "../../../../../components/server/nextPod.ts";
+import { withImageUser } from "../../../../../components/jobs/podSecurity.ts";
+import { probePods } from "../../../../../components/jobs/probePods.ts";
+import { fileCopy } from "../../../../../components/steps/backup/fileCopy.ts";
+import { refuse } from "../planted/admissionHazards.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
 import {
   configOf,
   journalled,
@@ -19,9 +19,9 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { StepFixture, JOBS } from "../../../../support/fixtures/stepContext";
-import { node, statefulSet } from "../../../../support/fixtures/workloadObjects";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { StepFixture, JOBS } from "../../../../support/fixtures/stepContext.ts";
+import { node, statefulSet } from "../../../../support/fixtures/workloadObjects.ts";
 
 /** Returns the pods and Jobs that the gate sends as dry runs. */
 async function dryRuns(fixture: GateFixture, values: Record<string, unknown> = {}) {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { partsOf, remedyText } from "../../../../../components/config/remedy";
-import { alertChecks } from "../../../../../components/gate/checks/cluster/alertChecks";
+import { partsOf, remedyText } from "../../../../../components/config/remedy.ts";
+import { alertChecks } from "../../../../../components/gate/checks/cluster/alertChecks.ts";
 import {
   configOf,
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+} from "../../../../support/fixtures/gateFixture.ts";
 import {
   CHART_LABELS,
   ENDPOINT,
@@ -17,8 +17,8 @@ import {
   withMonitor,
   withServerConfig,
   withService,
-} from "../../../../support/fixtures/monitors";
-import { LABELS } from "../../../../support/fixtures/workloadObjects";
+} from "../../../../support/fixtures/monitors.ts";
+import { LABELS } from "../../../../support/fixtures/workloadObjects.ts";
 
 async function judge(id: string, fixture: GateFixture, values: Record<string, unknown> = {}) {
   const config = configOf(values);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { likelyDelivery, readDelivery } from "../../../../../components/release/detectDelivery";
-import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
-import { NAME } from "../../../../support/fixtures/helmFixture";
-import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import { gateFindings } from "../../../../support/gate/gateRow";
+import { likelyDelivery, readDelivery } from "../../../../../components/release/detectDelivery.ts";
+import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture.ts";
+import { NAME } from "../../../../support/fixtures/helmFixture.ts";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
+import { gateFindings } from "../../../../support/gate/gateRow.ts";
 
 const HELM = { delivery: "helm" };
 const rollbacks = (findings: string): string[] | null => findings.match(/(?<=rollback openbao )\d+/g);

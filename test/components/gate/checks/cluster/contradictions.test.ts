@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { storeSettings } from "../../../../../components/run/storedSettings";
-import { configOf, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { storeSettings } from "../../../../../components/run/storedSettings.ts";
+import { configOf, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
 import {
   landed,
   sealedInCutover,
   UNTIL_BACKUP,
   UNTIL_UNSEAL,
   withJournal,
-} from "../../../../support/fixtures/movedStates";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/movedStates.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 
 const NONE = { carry: "none", snapshot: { file: "raft.snap" } };
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners";
+import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners.ts";
 import {
   openPolicy,
   POLICIES,
   raftFixtureAfter,
   standaloneFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gate/gateRow";
-import { plantRule } from "../planted/nameHazards";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
+import { plantRule } from "../planted/nameHazards.ts";
 
 describe("check policy-name-free", () => {
   const ID = "policy-name-free";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checks } from "../../../../../components/gate/checks/checks";
-import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao";
-import type { MigrationConfig } from "../../../../../components/config/configSchema";
-import { planSteps } from "../../../../../components/run/plan";
+import { checks } from "../../../../../components/gate/checks/checks.ts";
+import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao.ts";
+import type { MigrationConfig } from "../../../../../components/config/configSchema.ts";
+import { planSteps } from "../../../../../components/run/plan.ts";
 import {
   configOf,
   journalOf,
@@ -12,8 +12,8 @@ import {
   raftFixture,
   RELEASE,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { tempFolder } from "../../../../support/tempFolder";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { tempFolder } from "../../../../support/tempFolder.ts";
 
 const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';
 const HARDEN = { stage: "harden", harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } };

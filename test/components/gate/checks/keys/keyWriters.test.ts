@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { configOf, SECRET, standaloneFixture } from "../../../../support/fixtures/gateFixture";
-import { printed } from "../../../../support/printed";
+import { configOf, SECRET, standaloneFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { printed } from "../../../../support/printed.ts";
 
 async function remedyFor(metadata: object): Promise<string> {
   const { report } = await standaloneFixture().patch(SECRET, { metadata }).gate(configOf());

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
-import { parseConfig } from "../../../../../components/config/readConfig";
-import { planPartsOf } from "../../../../../components/gate/derived/planParts";
-import { formatReport } from "../../../../../components/gate/report";
-import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
-import { stepInput } from "../../../../support/fixtures/stepInputs";
-import { keySecretVersion } from "../../../../../components/stages/backupStage";
+import { parseConfig } from "../../../../../components/config/readConfig.ts";
+import { planPartsOf } from "../../../../../components/gate/derived/planParts.ts";
+import { formatReport } from "../../../../../components/gate/report.ts";
+import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey.ts";
+import { stepInput } from "../../../../support/fixtures/stepInputs.ts";
+import { keySecretVersion } from "../../../../../components/stages/backupStage.ts";
 import {
   configOf,
   journalled,
@@ -13,10 +13,10 @@ import {
   SECRET,
   standaloneFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { initOutput, keyFileWith } from "../../../../support/fixtures/keyFiles";
-import { keyShares } from "../../../../support/fixtures/sharedSeal";
-import { STEP_KEY } from "../../../../support/fixtures/stepContext";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { initOutput, keyFileWith } from "../../../../support/fixtures/keyFiles.ts";
+import { keyShares } from "../../../../support/fixtures/sharedSeal.ts";
+import { STEP_KEY } from "../../../../support/fixtures/stepContext.ts";
 
 const SHARES = keyShares();
 const WHOLE = JSON.stringify({ unseal_keys_hex: SHARES, root_token: ROOT_TOKEN });

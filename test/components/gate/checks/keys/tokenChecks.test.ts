@@ -3,9 +3,9 @@ import {
   raftFixtureAfter,
   standaloneFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateFindings } from "../../../../support/gate/gateRow";
-import { onOwnVolume } from "../../../../support/fixtures/storeFixtures";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateFindings } from "../../../../support/gate/gateRow.ts";
+import { onOwnVolume } from "../../../../support/fixtures/storeFixtures.ts";
 
 function withRevokedToken(fixture: GateFixture, version = "2.4.0"): GateFixture {
   for (const server of Object.values(fixture.servers))

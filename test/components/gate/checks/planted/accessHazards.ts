@@ -1,5 +1,5 @@
-import { LEASE, RELEASE } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { LEASE, RELEASE } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const accessHazards: readonly PlantedHazard[] = [
   {

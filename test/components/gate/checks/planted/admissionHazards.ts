@@ -1,6 +1,6 @@
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { NS, raftFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { NS, raftFixture, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 type Made = { metadata: { name?: string; generateName?: string; labels?: Record<string, string> } };
 /** Makes the API server refuse the pods and Jobs whose name matches, with this message. */

@@ -1,5 +1,5 @@
-import { withChartMonitor } from "../../../../support/fixtures/monitors";
-import type { PlantedHazard } from "./plantedHazard";
+import { withChartMonitor } from "../../../../support/fixtures/monitors.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const alertHazards: readonly PlantedHazard[] = [
   {

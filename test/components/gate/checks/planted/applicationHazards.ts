@@ -1,8 +1,8 @@
-import { PIN_KEY } from "../../../../../components/release/argocd/pinnedRelease";
-import { pauseSecretPath, secretData } from "../../../../../components/release/pause/pauseSecret";
-import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
-import { argocdSource } from "../../../../support/fixtures/argocdFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { PIN_KEY } from "../../../../../components/release/argocd/pinnedRelease.ts";
+import { pauseSecretPath, secretData } from "../../../../../components/release/pause/pauseSecret.ts";
+import { APPLICATION } from "../../../../support/fakes/fakeArgoCd.ts";
+import { argocdSource } from "../../../../support/fixtures/argocdFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd";
 const BY_ARGO_CD = { config: { delivery: "argocd" }, fixture: argocdSource };

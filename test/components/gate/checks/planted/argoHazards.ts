@@ -1,5 +1,5 @@
-import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
 const OWNED_BY_SET = { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] };

@@ -1,13 +1,13 @@
-import { BATCH, JOURNAL, journalled, journalOf } from "../../../../support/fixtures/gateFixture";
-import { soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { BATCH, JOURNAL, journalled, journalOf } from "../../../../support/fixtures/gateFixture.ts";
+import { soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
 import {
   addBackup,
   addFileBackup,
   addPodVolumeBackup,
   veleroFixture,
-} from "../../../../support/fixtures/veleroFixtures";
-import { job } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/veleroFixtures.ts";
+import { job } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const snapshotJob = job({ command: ["sh", "-c", "bao operator raft snapshot save /s/a.snap"] });
 

@@ -1,8 +1,8 @@
-import { mergePatch } from "../../../../support/fakes/fakeKubeRules";
-import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import { helmFixture, NS, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
-import { OF_THE_RELEASE } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+import { mergePatch } from "../../../../support/fakes/fakeKubeRules.ts";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
+import { helmFixture, NS, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture.ts";
+import { OF_THE_RELEASE } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 import type { V1StatefulSet } from "@kubernetes/client-node";
 
 const unseen = (release: object) =>

@@ -1,6 +1,6 @@
-import { soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
-import { openPolicy, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
+import { openPolicy, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const BUDGETS = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets";
 /** Adds the user's own PodDisruptionBudget, and disables the chart's in the values. */

@@ -1,11 +1,11 @@
-import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao";
-import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes";
-import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
-import { base64, NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import { FILE, started } from "./configHazards";
-import { server } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
-import { withTls } from "./raftStartHazards";
+import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao.ts";
+import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes.ts";
+import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
+import { base64, NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { FILE, started } from "./configHazards.ts";
+import { server } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
+import { withTls } from "./raftStartHazards.ts";
 
 /** The server runs this version, and reads a second config file. */
 export function withSecondFile(fixture: GateFixture, tag: string, text = "ui = true"): GateFixture {

@@ -1,13 +1,13 @@
-import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
 import {
   base64,
   NS,
   RELEASE,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { server, template } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { server, template } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const CHART = "/usr/local/bin/docker-entrypoint.sh bao server -config=/tmp/storageconfig.hcl";
 /** A server that is started with a second config file, from a Secret. */

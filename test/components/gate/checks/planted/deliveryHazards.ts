@@ -1,6 +1,6 @@
-import { helmFixture, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
-import { OF_THE_RELEASE } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+import { helmFixture, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture.ts";
+import { OF_THE_RELEASE } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const deliveryHazards: readonly PlantedHazard[] = [
   {

@@ -1,6 +1,6 @@
-import { NS, RELEASE } from "../../../../support/fixtures/gateFixture";
-import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import type { PlantedHazard } from "./plantedHazard";
+import { NS, RELEASE } from "../../../../support/fixtures/gateFixture.ts";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const manifest =
   "{ apiVersion: v1, kind: Service, metadata: { name: openbao-ui }, spec: { type: ClusterIP } }";

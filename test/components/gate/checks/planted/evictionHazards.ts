@@ -1,5 +1,5 @@
-import { STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const VPAS = "/apis/autoscaling.k8s.io/v1/namespaces/openbao/verticalpodautoscalers";
 const HPAS = "/apis/autoscaling/v2/namespaces/openbao/horizontalpodautoscalers";

@@ -1,7 +1,7 @@
-import { managedBy } from "../../../../support/fakes/fakeFields";
-import { RELEASE } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
-import { KubeError } from "../../../../../components/cluster/kubeTransport";
+import { managedBy } from "../../../../support/fakes/fakeFields.ts";
+import { RELEASE } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
+import { KubeError } from "../../../../../components/cluster/kubeTransport.ts";
 
 export const fieldHazards: readonly PlantedHazard[] = [
   {

@@ -1,6 +1,6 @@
-import { OWNER, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
-import { RESOURCE_SET, SET_LABELS, SET_RECONCILE } from "../../../../support/fakes/fakeOperator";
+import { OWNER, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
+import { RESOURCE_SET, SET_LABELS, SET_RECONCILE } from "../../../../support/fakes/fakeOperator.ts";
 
 /** Puts the HelmRelease into the template of a ResourceSet with these annotations. */
 function inTemplate({ kube }: GateFixture, annotations: Record<string, string>): void {

@@ -1,7 +1,7 @@
-import { textAt } from "../../../../../components/cluster/fields";
-import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { textAt } from "../../../../../components/cluster/fields.ts";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
+import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const OTHER = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/infra/helmreleases/storage";
 const CHART = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/helmcharts/openbao-openbao";

@@ -4,9 +4,9 @@ import {
   STATEFUL_SET,
   withServices,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { server, template } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { server, template } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const DATA = [{ name: "data", mountPath: "/openbao/data" }];
 

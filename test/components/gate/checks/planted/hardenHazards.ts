@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ROOT_TOKEN, SECRET } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
-import { PERMISSIONS } from "./tokenHazards";
+import { ROOT_TOKEN, SECRET } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
+import { PERMISSIONS } from "./tokenHazards.ts";
 
 const REVOKE = { stage: "harden", harden: { rootToken: "revoke" } };
 const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';

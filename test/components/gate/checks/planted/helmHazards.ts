@@ -1,7 +1,7 @@
-import { REVISION_ANNOTATION } from "../../../../../components/release/helm/plainHelmRelease";
-import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
-import { helmFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { REVISION_ANNOTATION } from "../../../../../components/release/helm/plainHelmRelease.ts";
+import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret.ts";
+import { helmFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const helmHazards: readonly PlantedHazard[] = [
   {

@@ -4,8 +4,8 @@ import {
   raftFixture,
   SECRET,
   UNSEAL_KEY,
-} from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const keyHazards: readonly PlantedHazard[] = [
   {

@@ -10,7 +10,7 @@ import {
   RESEED,
   RESTORE,
   soleRaftFixture,
-} from "../../../../support/fixtures/carryFixtures";
+} from "../../../../support/fixtures/carryFixtures.ts";
 import {
   BATCH,
   JOURNAL,
@@ -18,8 +18,8 @@ import {
   NS,
   SECRET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const methodHazards: readonly PlantedHazard[] = [
   {

@@ -1,5 +1,5 @@
-import { POLICIES, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { POLICIES, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export function plantRule(fixture: GateFixture, labels: object = {}): GateFixture {
   const path = "/apis/monitoring.coreos.com/v1/namespaces/openbao/prometheusrules/openbao-raft";

@@ -1,4 +1,4 @@
-import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners";
+import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners.ts";
 import {
   NS,
   openPolicy,
@@ -6,9 +6,9 @@ import {
   raftFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { template } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { template } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const ZONE = "topology.kubernetes.io/zone";

@@ -1,5 +1,5 @@
-import { raftFixture } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { raftFixture } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const outsideCopyHazards: readonly PlantedHazard[] = [
   {
@@ -11,7 +11,7 @@ export const outsideCopyHazards: readonly PlantedHazard[] = [
   {
     check: "backup-names-free",
     title: "that backup.file names an existing file which is not a backup of this server (F87)",
-    config: { backup: { file: __filename, snapshotFile: "openbao-backup.free.snap" } },
+    config: { backup: { file: import.meta.filename, snapshotFile: "openbao-backup.free.snap" } },
     plant: () => undefined,
     found: /not backups of this server: \S+outsideCopyHazards\.ts$/,
   },

@@ -1,4 +1,4 @@
-import type { GateFixture } from "../../../../support/fixtures/gateFixture";
+import type { GateFixture } from "../../../../support/fixtures/gateFixture.ts";
 
 /**
  * One hazard that a test adds to a healthy cluster, and the check that must find it.

@@ -1,5 +1,5 @@
-import { POLICIES } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { POLICIES } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const policyHazards: readonly PlantedHazard[] = [
   {

@@ -5,10 +5,10 @@ import {
   raftFixture,
   raftFixtureAfter,
   STATEFUL_SET,
-} from "../../../../support/fixtures/gateFixture";
-import { template } from "./hazardParts";
-import { withMountedScript } from "./followerHazards";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { template } from "./hazardParts.ts";
+import { withMountedScript } from "./followerHazards.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 /** Returns a patch that gives the server's container this postStart hook, and leaves the rest as it is. */
 export const hooked = (script: string) =>

@@ -1,6 +1,6 @@
-import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import { server, template } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { server, template } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 /** Gives the server a TLS listener whose files come from one Secret. */
 export function withTls(fixture: GateFixture, certificateNames: string, apiAddress?: string): void {

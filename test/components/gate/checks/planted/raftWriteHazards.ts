@@ -1,13 +1,13 @@
-import { KubeError } from "../../../../../components/cluster/kubeClient";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
 import {
   NS,
   raftFixture,
   RELEASE,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { refuse } from "./admissionHazards";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { refuse } from "./admissionHazards.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const INGRESS = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/openbao";
 

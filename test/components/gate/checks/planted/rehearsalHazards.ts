@@ -1,5 +1,5 @@
-import { inProduction } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { inProduction } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const rehearsalHazards: readonly PlantedHazard[] = [
   {

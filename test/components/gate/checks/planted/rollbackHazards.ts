@@ -1,5 +1,5 @@
-import { JOURNAL, journalOf } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { JOURNAL, journalOf } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const rollbackHazards: readonly PlantedHazard[] = [
   {

@@ -1,4 +1,4 @@
-import type { PlantedHazard } from "./plantedHazard";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const seLinuxHazards: readonly PlantedHazard[] = [
   {

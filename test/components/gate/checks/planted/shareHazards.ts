@@ -1,5 +1,5 @@
-import { PGP } from "../../../../support/fixtures/pgp";
-import type { PlantedHazard } from "./plantedHazard";
+import { PGP } from "../../../../support/fixtures/pgp.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const shares = { pgpKeys: [PGP.alice, PGP.bob], needed: 2, file: "key-shares.txt" };
 

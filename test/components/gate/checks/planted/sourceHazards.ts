@@ -1,7 +1,7 @@
-import { NONE, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
-import { raftFixture, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
-import { server } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+import { NONE, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
+import { raftFixture, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture.ts";
+import { server } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const sourceHazards: readonly PlantedHazard[] = [
   {

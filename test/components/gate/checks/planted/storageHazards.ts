@@ -6,9 +6,9 @@ import {
   STATEFUL_SET,
   usage,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { server } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { server } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 /** Makes the default StorageClass one that provisions no volumes. */
 export const byHand = (fixture: GateFixture) =>

@@ -1,13 +1,13 @@
-import { RESTORE } from "../../../../support/fixtures/carryFixtures";
-import { BATCH, NS } from "../../../../support/fixtures/gateFixture";
+import { RESTORE } from "../../../../support/fixtures/carryFixtures.ts";
+import { BATCH, NS } from "../../../../support/fixtures/gateFixture.ts";
 import {
   cronJobOf,
   DATA_MOUNT,
   onDataVolume,
   standaloneOnRaft,
   storeAt,
-} from "../../../../support/fixtures/storeFixtures";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/storeFixtures.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const storeHazards: readonly PlantedHazard[] = [
   {

@@ -6,11 +6,11 @@ import {
   POLICIES,
   raftFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners";
-import { raftPolicySpec } from "../../../../../components/cluster/raftPolicyObjects";
-import { withJournalOf, withNeighbour } from "../../../../support/fixtures/neighbours";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners.ts";
+import { raftPolicySpec } from "../../../../../components/cluster/raftPolicyObjects.ts";
+import { withJournalOf, withNeighbour } from "../../../../support/fixtures/neighbours.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 /** Simulates that somebody has applied the standalone server's values after stage land. */
 export function oldValuesAgain(fixture: GateFixture): GateFixture {

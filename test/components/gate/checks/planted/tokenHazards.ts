@@ -1,7 +1,7 @@
-import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao";
-import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes";
-import { SECRET } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao.ts";
+import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes.ts";
+import { SECRET } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const PERMISSIONS = {
   ...Object.fromEntries(Object.entries(TOKEN_PATHS).map(([path, wanted]) => [path, [...wanted]])),

@@ -3,9 +3,9 @@ import {
   DNS_AND_API_SERVER,
   POLICIES,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { job } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { job } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 const initJob = job({ command: ["sh", "-c", "bao operator init -key-shares=1"] });
 const initialises = (title: string, container: object): PlantedHazard => ({

@@ -3,11 +3,11 @@ import {
   RELEASE,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { server, template } from "./hazardParts";
-import type { PlantedHazard } from "./plantedHazard";
-import { valueIn } from "../../../../../components/chart/values";
-import { at } from "../../../../../components/cluster/fields";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { server, template } from "./hazardParts.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
+import { valueIn } from "../../../../../components/chart/values.ts";
+import { at } from "../../../../../components/cluster/fields.ts";
 
 const runVersion = (fixture: GateFixture, version: string) => {
   fixture.servers["openbao-0"]!.seal["version"] = version;

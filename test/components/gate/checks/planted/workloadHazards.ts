@@ -1,5 +1,5 @@
-import { BATCH, NS } from "../../../../support/fixtures/gateFixture";
-import type { PlantedHazard } from "./plantedHazard";
+import { BATCH, NS } from "../../../../support/fixtures/gateFixture.ts";
+import type { PlantedHazard } from "./plantedHazard.ts";
 
 export const workloadHazards: readonly PlantedHazard[] = [
   {

@@ -7,8 +7,8 @@ import {
   raftFixtureAfter,
   standaloneFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
 
 const SERVERS = { matchLabels: { component: "server" } };
 const DNS_PODS = { matchLabels: { "k8s:io.kubernetes.pod.namespace": "kube-system", "k8s-app": "kube-dns" } };

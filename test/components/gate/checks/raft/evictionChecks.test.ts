@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { vpa, VPAS } from "../planted/evictionHazards";
-import { gateRow } from "../../../../support/gate/gateRow";
+import { vpa, VPAS } from "../planted/evictionHazards.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
 import {
   raftFixture,
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+} from "../../../../support/fixtures/gateFixture.ts";
 
 const rowOf = (fixture: GateFixture, stage: string, id = "autoscalers") => gateRow(fixture, id, { stage });
 

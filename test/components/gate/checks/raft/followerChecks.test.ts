@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { blocks, formatReport } from "../../../../../components/gate/report";
-import { followerHazards, variables, withHook, withListener, withServer } from "../planted/followerHazards";
-import { template } from "../planted/hazardParts";
-import { byHand, freeVolume } from "../planted/storageHazards";
+import { blocks, formatReport } from "../../../../../components/gate/report.ts";
+import { followerHazards, variables, withHook, withListener, withServer } from "../planted/followerHazards.ts";
+import { template } from "../planted/hazardParts.ts";
+import { byHand, freeVolume } from "../planted/storageHazards.ts";
 import {
   configOf,
   JOURNAL,
@@ -12,9 +12,9 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import type { Entries } from "../../../../support/fixtures/movedStates";
-import { printed } from "../../../../support/printed";
+} from "../../../../support/fixtures/gateFixture.ts";
+import type { Entries } from "../../../../support/fixtures/movedStates.ts";
+import { printed } from "../../../../support/printed.ts";
 
 async function reportOn(fixture: GateFixture, values: Record<string, unknown> = {}) {
   return (await fixture.gate(configOf({ stage: "network", backup: { file: "a.tar.gz" }, ...values }))).report;

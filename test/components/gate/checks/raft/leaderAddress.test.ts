@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { clientChecks } from "../../../../../components/gate/checks/raft/clientChecks";
-import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture";
-import { printed } from "../../../../support/printed";
-import { withTls } from "../planted/raftStartHazards";
+import { clientChecks } from "../../../../../components/gate/checks/raft/clientChecks.ts";
+import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { printed } from "../../../../support/printed.ts";
+import { withTls } from "../planted/raftStartHazards.ts";
 
 const BY_IP = "https://$(POD_IP):8200";
 const SERVICE = "DNS:localhost, DNS:openbao.openbao.svc, IP Address:127.0.0.1";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { policiesDigest, restrictedDirections } from "../../../../../components/stages/restrictedDirections";
+import { policiesDigest, restrictedDirections } from "../../../../../components/stages/restrictedDirections.ts";
 import {
   openPolicy,
   POLICIES,
@@ -7,9 +7,9 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
-import { template } from "../planted/hazardParts";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
+import { template } from "../planted/hazardParts.ts";
 
 const SLICE = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
 const CILIUM = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { blocks } from "../../../../../components/gate/report";
-import { peer } from "../../../../support/fakes/fakeOpenBao";
+import { blocks } from "../../../../../components/gate/report.ts";
+import { peer } from "../../../../support/fakes/fakeOpenBao.ts";
 import {
   configOf,
   NS,
   raftFixtureAfter,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
 
 const change = (pod: number, values: object) => (fixture: GateFixture) =>
   Object.assign(fixture.servers[`openbao-${pod}`]!, values);

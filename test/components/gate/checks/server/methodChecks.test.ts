@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { kubectl } from "../../../../../components/config/commands";
-import { commandsOf } from "../../../../../components/config/remedy";
-import { blocks } from "../../../../../components/gate/report";
-import { PLACEHOLDER } from "../../../../../components/openbao/keys/keySecret";
+import { kubectl } from "../../../../../components/config/commands.ts";
+import { commandsOf } from "../../../../../components/config/remedy.ts";
+import { blocks } from "../../../../../components/gate/report.ts";
+import { PLACEHOLDER } from "../../../../../components/openbao/keys/keySecret.ts";
 import {
   claimed,
   FROM_FILE,
@@ -13,7 +13,7 @@ import {
   rendered,
   RESEED,
   soleRaftFixture,
-} from "../../../../support/fixtures/carryFixtures";
+} from "../../../../support/fixtures/carryFixtures.ts";
 import {
   base64,
   BATCH,
@@ -24,7 +24,7 @@ import {
   SECRET,
   standaloneFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+} from "../../../../support/fixtures/gateFixture.ts";
 
 async function judge(fixture: GateFixture, values: Record<string, unknown>) {
   return (await fixture.gate(configOf(values))).report;

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { versionChecks } from "../../../../../components/gate/checks/server/versionChecks";
-import { NONE, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
-import { askedSource, RAFT, withRaftValues } from "../../../../support/fixtures/externalFixture";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+import { versionChecks } from "../../../../../components/gate/checks/server/versionChecks.ts";
+import { NONE, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
+import { askedSource, RAFT, withRaftValues } from "../../../../support/fixtures/externalFixture.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 import {
   configOf,
   NS,
   raftFixture,
   RELEASE,
   standaloneFixture,
-} from "../../../../support/fixtures/gateFixture";
+} from "../../../../support/fixtures/gateFixture.ts";
 
 const check = (name: string) => versionChecks.find(({ id }) => id === name)!;
 const WITH_TLS = { tls: { caSecret: "bao-ca", caFile: "/openbao/tls/ca.crt" } };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { parseAllDocuments } from "yaml";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { readOpenTasks } from "../../../../../components/gate/status/openTasks";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { readOpenTasks } from "../../../../../components/gate/status/openTasks.ts";
 import {
   BATCH,
   configOf,
@@ -12,12 +12,12 @@ import {
   STATEFUL_SET,
   withServices,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { withChartMonitor, withServerConfig } from "../../../../support/fixtures/monitors";
-import { landedWith, sealedInCutover, withJournal } from "../../../../support/fixtures/movedStates";
-import { cronJobOf, onDataVolume } from "../../../../support/fixtures/storeFixtures";
-import { addFileBackup, VELERO } from "../../../../support/fixtures/veleroFixtures";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { withChartMonitor, withServerConfig } from "../../../../support/fixtures/monitors.ts";
+import { landedWith, sealedInCutover, withJournal } from "../../../../support/fixtures/movedStates.ts";
+import { cronJobOf, onDataVolume } from "../../../../support/fixtures/storeFixtures.ts";
+import { addFileBackup, VELERO } from "../../../../support/fixtures/veleroFixtures.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 
 const LAND = { stage: "land" };
 const PAUSED = { metadata: { annotations: { "openbao-raft-migration/paused": "me" } } };

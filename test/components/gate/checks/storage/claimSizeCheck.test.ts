@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { unwatchedCutover } from "../../../../support/fixtures/cutover/unwatchedCutover";
+import { unwatchedCutover } from "../../../../support/fixtures/cutover/unwatchedCutover.ts";
 import {
   NS,
   raftFixtureAfter,
   standaloneFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 
 const ID = "follower-claim-size";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { podSecurity } from "../../../../../components/jobs/podSecurity";
-import { template } from "../planted/hazardParts";
+import { podSecurity } from "../../../../../components/jobs/podSecurity.ts";
+import { template } from "../planted/hazardParts.ts";
 import {
   configOf,
   NS,
@@ -8,8 +8,8 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 
 async function outcomeOn(osImage: string, annotations: object = {}): Promise<string> {
   const fixture = standaloneFixture().patch(NS, { metadata: { annotations } });

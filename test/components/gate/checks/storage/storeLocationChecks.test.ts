@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { valueOr } from "../../../../../components/gate/read/observed";
+import { valueOr } from "../../../../../components/gate/read/observed.ts";
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
-import { listAt } from "../../../../../components/cluster/fields";
+import { listAt } from "../../../../../components/cluster/fields.ts";
 import {
   NONE,
   RESTORE,
   RAFT_CONFIG,
   rendered,
   soleRaftFixture,
-} from "../../../../support/fixtures/carryFixtures";
-import { managedBy } from "../../../../support/fakes/fakeFields";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
-import { server, template } from "../planted/hazardParts";
-import { revisionPath } from "../../../../support/fixtures/helmRelease";
+} from "../../../../support/fixtures/carryFixtures.ts";
+import { managedBy } from "../../../../support/fakes/fakeFields.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
+import { server, template } from "../planted/hazardParts.ts";
+import { revisionPath } from "../../../../support/fixtures/helmRelease.ts";
 import {
   BATCH,
   helmFixture,
@@ -25,7 +25,7 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+} from "../../../../support/fixtures/gateFixture.ts";
 import {
   cronJobOf,
   DATA_MOUNT,
@@ -34,8 +34,8 @@ import {
   onOwnVolume,
   standaloneOnRaft,
   storeAt,
-} from "../../../../support/fixtures/storeFixtures";
-import { tempFolder } from "../../../../support/tempFolder";
+} from "../../../../support/fixtures/storeFixtures.ts";
+import { tempFolder } from "../../../../support/tempFolder.ts";
 
 const idsOf = (findings: string) => findings.match(/(?<=^- )[\w-]+/gm) ?? [];
 const OWN_CLAIM = { name: "store", persistentVolumeClaim: { claimName: "bao-store" } };

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { COPY_FACTOR, RAFT_FLOOR } from "../../../../../components/gate/checks/storage/volumeChecks";
-import { NONE, RESEED, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { COPY_FACTOR, RAFT_FLOOR } from "../../../../../components/gate/checks/storage/volumeChecks.ts";
+import { NONE, RESEED, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
 import {
   configOf,
   journalled,
   standaloneFixture,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+} from "../../../../support/fixtures/gateFixture.ts";
 
 const USED = 1024 ** 3;
 const NEEDED = COPY_FACTOR * USED + RAFT_FLOOR;

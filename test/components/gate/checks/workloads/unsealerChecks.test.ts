@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { partsOf, remedyText } from "../../../../../components/config/remedy";
-import { evaluate } from "../../../../../components/gate/evaluate";
-import { blocks } from "../../../../../components/gate/report";
+import { partsOf, remedyText } from "../../../../../components/config/remedy.ts";
+import { evaluate } from "../../../../../components/gate/evaluate.ts";
+import { blocks } from "../../../../../components/gate/report.ts";
 import {
   BATCH,
   configOf,
@@ -16,10 +16,10 @@ import {
   STATEFUL_SET,
   UNSEAL_KEY,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { PLACE } from "../../../../support/printed";
-import { job, template } from "../planted/hazardParts";
-import { plantLabelledUnsealer } from "../planted/unsealerHazards";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { PLACE } from "../../../../support/printed.ts";
+import { job, template } from "../planted/hazardParts.ts";
+import { plantLabelledUnsealer } from "../planted/unsealerHazards.ts";
 
 const APPS = "/apis/apps/v1/namespaces/openbao";
 const SERVICE = "http://openbao.openbao.svc:8200";

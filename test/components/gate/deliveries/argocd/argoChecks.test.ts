@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { argoChecks } from "../../../../../components/gate/deliveries/argocd/argoChecks";
-import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture";
-import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gate/gateRow";
+import { argoChecks } from "../../../../../components/gate/deliveries/argocd/argoChecks.ts";
+import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture.ts";
+import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
 
 const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { PIN_KEY } from "../../../../../components/release/argocd/pinnedRelease";
-import { ownOperation } from "../../../../../components/release/argocd/syncOperation";
-import { pauseSecretPath, secretData } from "../../../../../components/release/pause/pauseSecret";
-import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
-import { argocdSource } from "../../../../support/fixtures/argocdFixture";
-import { withRaftValues } from "../../../../support/fixtures/externalFixture";
-import { gateFindings } from "../../../../support/gate/gateRow";
+import { PIN_KEY } from "../../../../../components/release/argocd/pinnedRelease.ts";
+import { ownOperation } from "../../../../../components/release/argocd/syncOperation.ts";
+import { pauseSecretPath, secretData } from "../../../../../components/release/pause/pauseSecret.ts";
+import { APPLICATION } from "../../../../support/fakes/fakeArgoCd.ts";
+import { argocdSource } from "../../../../support/fixtures/argocdFixture.ts";
+import { withRaftValues } from "../../../../support/fixtures/externalFixture.ts";
+import { gateFindings } from "../../../../support/gate/gateRow.ts";
 
 const findings = async (fixture: ReturnType<typeof argocdSource>) =>
   (await gateFindings(fixture, { delivery: "argocd" })).replace(/\s+/g, " ");

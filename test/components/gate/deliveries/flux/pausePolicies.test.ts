@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { remedyText } from "../../../../../components/config/remedy";
+import { remedyText } from "../../../../../components/config/remedy.ts";
 import {
   exemptionRemedy,
   readPausePolicies,
-} from "../../../../../components/gate/deliveries/flux/pausePolicies";
-import { FakeKube } from "../../../../support/fakes/fakeKube";
+} from "../../../../../components/gate/deliveries/flux/pausePolicies.ts";
+import { FakeKube } from "../../../../support/fakes/fakeKube.ts";
 
 const RELEASE = { namespace: "openbao", name: "store" };
 const KYVERNO = "/apis/kyverno.io/v1/clusterpolicies";

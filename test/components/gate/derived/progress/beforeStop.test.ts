@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { blocks } from "../../../../../components/gate/report";
-import { PAUSED_ANNOTATION } from "../../../../../components/release/release";
+import { blocks } from "../../../../../components/gate/report.ts";
+import { PAUSED_ANNOTATION } from "../../../../../components/release/release.ts";
 import {
   activeEndpoints,
   askedSource,
   externalSource,
   withRaftValues,
-} from "../../../../support/fixtures/externalFixture";
+} from "../../../../support/fixtures/externalFixture.ts";
 import {
   configOf,
   NS,
@@ -15,11 +15,11 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../../support/fixtures/movedStates";
-import { crashing } from "../../../../support/fixtures/sickServers";
-import { gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
+import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../../support/fixtures/movedStates.ts";
+import { crashing } from "../../../../support/fixtures/sickServers.ts";
+import { gateRow } from "../../../../support/gate/gateRow.ts";
 
 const EXTERNAL = { stage: "cutover", delivery: "external" };
 const beforeCutover = (fixture: GateFixture) => withJournal(openPolicy(fixture), UNTIL_BACKUP);

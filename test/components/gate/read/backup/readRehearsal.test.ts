@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { parseConfig } from "../../../../../config";
-import { readRehearsal } from "../../../../../components/gate/read/backup/readRehearsal";
-import { evidence } from "../../../../support/fixtures/evidenceBuilder";
-import { tempFolder } from "../../../../support/tempFolder";
+import { parseConfig } from "../../../../../config.ts";
+import { readRehearsal } from "../../../../../components/gate/read/backup/readRehearsal.ts";
+import { evidence } from "../../../../support/fixtures/evidenceBuilder.ts";
+import { tempFolder } from "../../../../support/tempFolder.ts";
 
 const RECENT = "2026-11-24T08:30:00.000Z";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { exclusionsOf, includesNamespace } from "../../../../../components/gate/read/backup/veleroFilters";
+import { exclusionsOf, includesNamespace } from "../../../../../components/gate/read/backup/veleroFilters.ts";
 
 describe("the filters of a Velero Backup", () => {
   it("match a namespace by name or by pattern", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { pendingContainers } from "../../../../../components/gate/read/server/pendingContainers";
+import { pendingContainers } from "../../../../../components/gate/read/server/pendingContainers.ts";
 
 const SERVER = { name: "openbao", image: "openbao:2.4.0", env: [{ name: "HOME", value: "/home" }] };
 

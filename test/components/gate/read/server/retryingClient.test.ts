@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import * as http from "node:http";
-import { retryingClient } from "../../../../../components/gate/read/server/retryingClient";
-import { isBusy, openBaoAt, type OpenBaoUnreachable } from "../../../../../components/openbao/openBaoClient";
-import { listen } from "../../../../support/cleanUp";
+import { retryingClient } from "../../../../../components/gate/read/server/retryingClient.ts";
+import { isBusy, openBaoAt, type OpenBaoUnreachable } from "../../../../../components/openbao/openBaoClient.ts";
+import { listen } from "../../../../support/cleanUp.ts";
 
 /** Asks a server that treats its first `failures` requests with `fail`. */
 async function ask(failures: number, fail: (response: http.ServerResponse) => void, retryMs: number) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import { gateFindings } from "../../../../support/gate/gateRow";
+import { standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import { gateFindings } from "../../../../support/gate/gateRow.ts";
 
 for (const [driver, api, plural] of [
   ["zfs.csi.openebs.io", "zfs.openebs.io/v1", "zfsvolumes"],

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { NS, standaloneFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
-import { addFileBackup, VELERO } from "../../../../support/fixtures/veleroFixtures";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { NS, standaloneFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture.ts";
+import { addFileBackup, VELERO } from "../../../../support/fixtures/veleroFixtures.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 
 const POD = `${NS}/pods/openbao-0`;
 const CLAIM = `${NS}/persistentvolumeclaims/data-openbao-0`;

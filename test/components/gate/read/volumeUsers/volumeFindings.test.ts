@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { at, listAt } from "../../../../../components/cluster/fields";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { commandLine, type Command } from "../../../../../components/config/commands";
-import { readerWith } from "../../../../../components/gate/read/clusterState";
-import { readVolumeUsers } from "../../../../../components/gate/read/volumeUsers/readVolumeUsers";
-import { volumeFindings } from "../../../../../components/gate/read/volumeUsers/volumeFindings";
-import type { Advice } from "../../../../../components/gate/status/advice";
+import { at, listAt } from "../../../../../components/cluster/fields.ts";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { commandLine, type Command } from "../../../../../components/config/commands.ts";
+import { readerWith } from "../../../../../components/gate/read/clusterState.ts";
+import { readVolumeUsers } from "../../../../../components/gate/read/volumeUsers/readVolumeUsers.ts";
+import { volumeFindings } from "../../../../../components/gate/read/volumeUsers/volumeFindings.ts";
+import type { Advice } from "../../../../../components/gate/status/advice.ts";
 import {
   BATCH,
   configOf,
@@ -15,9 +15,9 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
-import { cronJobOf, onDataVolume } from "../../../../support/fixtures/storeFixtures";
-import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
+} from "../../../../support/fixtures/gateFixture.ts";
+import { cronJobOf, onDataVolume } from "../../../../support/fixtures/storeFixtures.ts";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow.ts";
 
 const SOURCES = "/apis/volsync.backube/v1alpha1/namespaces/openbao/replicationsources";
 const CLAIMS = `${NS}/persistentvolumeclaims`;

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import {
   rejectsStandby,
   waitsForUnseal,
-} from "../../../../../components/gate/read/workloads/followerScripts";
-import { readHandler } from "../../../../../components/gate/read/workloads/readScripts";
-import { unsealOnce } from "../../../../../rehearsal/source/sealValues";
+} from "../../../../../components/gate/read/workloads/followerScripts.ts";
+import { readHandler } from "../../../../../components/gate/read/workloads/readScripts.ts";
+import { unsealOnce } from "../../../../../rehearsal/source/sealValues.ts";
 
 const HEALTH = "http://127.0.0.1:8200/v1/sys/health";
 

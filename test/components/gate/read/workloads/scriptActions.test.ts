@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { readScripts } from "../../../../../components/gate/read/workloads/readScripts";
-import { initialises } from "../../../../../components/gate/read/workloads/scriptActions";
+import { readScripts } from "../../../../../components/gate/read/workloads/readScripts.ts";
+import { initialises } from "../../../../../components/gate/read/workloads/scriptActions.ts";
 
 const runsInit = async (...command: string[]) =>
   (await readScripts({ containers: [{ command }] }, () => Promise.resolve({}))).some(initialises);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { parseConfig } from "../../../../../config";
-import { withChart } from "../../../../../components/release/helm/helmChart";
-import { changedObjects, isRecent } from "../../../../../components/gate/deliveries/helm/readHelm";
-import { helmReleaseEdit } from "../../../../../components/checkout/helmReleaseEdit";
-import { pullRequestText } from "../../../../../components/checkout/pullRequest";
-import { renderValues } from "../../../../../components/checkout/renderedValues";
-import { wantsRaft } from "../../../../../components/release/release";
-import { parseOptions } from "../../../../../rehearsal/options/parseOptions";
-import { helmValuesText, platformObjects } from "../../../../../rehearsal/source/platformFiles";
+import { parseConfig } from "../../../../../config.ts";
+import { withChart } from "../../../../../components/release/helm/helmChart.ts";
+import { changedObjects, isRecent } from "../../../../../components/gate/deliveries/helm/readHelm.ts";
+import { helmReleaseEdit } from "../../../../../components/checkout/helmReleaseEdit.ts";
+import { pullRequestText } from "../../../../../components/checkout/pullRequest.ts";
+import { renderValues } from "../../../../../components/checkout/renderedValues.ts";
+import { wantsRaft } from "../../../../../components/release/release.ts";
+import { parseOptions } from "../../../../../rehearsal/options/parseOptions.ts";
+import { helmValuesText, platformObjects } from "../../../../../rehearsal/source/platformFiles.ts";
 
 const FILE = "helm/values.yaml";
 const about = {

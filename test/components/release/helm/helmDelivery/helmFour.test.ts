@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { OUR_MANAGERS } from "../../../../../components/cluster/fieldOwners";
-import type { KubeObject } from "../../../../../components/cluster/kubeObject";
-import { helmDelivery } from "../../../../../components/release/helm/helmDelivery";
-import { flip } from "../../../../../components/steps/cutover/flip";
-import { managedBy } from "../../../../support/fakes/fakeFields";
-import { FakeHelm } from "../../../../support/fakes/fakeHelm";
-import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
+import { OUR_MANAGERS } from "../../../../../components/cluster/fieldOwners.ts";
+import type { KubeObject } from "../../../../../components/cluster/kubeObject.ts";
+import { helmDelivery } from "../../../../../components/release/helm/helmDelivery.ts";
+import { flip } from "../../../../../components/steps/cutover/flip.ts";
+import { managedBy } from "../../../../support/fakes/fakeFields.ts";
+import { FakeHelm } from "../../../../support/fakes/fakeHelm.ts";
+import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture.ts";
 
 const STATEFUL_SET = "/apis/apps/v1/namespaces/openbao/statefulsets/openbao";
 const TIME = "2026-11-24T08:00:00Z";

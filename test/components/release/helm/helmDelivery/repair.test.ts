@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { helmDelivery } from "../../../../../components/release/helm/helmDelivery";
-import { pauseBroken } from "../../../../../components/release/pause/pauseRecord";
-import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
-import { FakeHelm } from "../../../../support/fakes/fakeHelm";
-import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
-import { underLease } from "../../../../../components/access/underLease";
+import { helmDelivery } from "../../../../../components/release/helm/helmDelivery.ts";
+import { pauseBroken } from "../../../../../components/release/pause/pauseRecord.ts";
+import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret.ts";
+import { FakeHelm } from "../../../../support/fakes/fakeHelm.ts";
+import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture.ts";
+import { underLease } from "../../../../../components/access/underLease.ts";
 
 /** A paused release that somebody has upgraded with the old values, and with one new value. */
 async function overwritten(): Promise<HelmFixture> {

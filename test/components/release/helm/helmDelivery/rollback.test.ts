@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { raftLayer } from "../../../../../components/release/values/raftLayer";
-import { pauseAll, waitUntilIdle } from "../../../../../components/release/pause/pausing";
-import { rollbackValues } from "../../../../../components/steps/rollback/rollbackValues";
-import { FakeHelm } from "../../../../support/fakes/fakeHelm";
-import { revisionPath } from "../../../../support/fixtures/helmRelease";
-import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
+import { raftLayer } from "../../../../../components/release/values/raftLayer.ts";
+import { pauseAll, waitUntilIdle } from "../../../../../components/release/pause/pausing.ts";
+import { rollbackValues } from "../../../../../components/steps/rollback/rollbackValues.ts";
+import { FakeHelm } from "../../../../support/fakes/fakeHelm.ts";
+import { revisionPath } from "../../../../support/fixtures/helmRelease.ts";
+import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture.ts";
 
 const RAFT = {
   server: { ...STANDALONE.server, ...(raftLayer('storage "raft" {}', "helm")["server"] as object) },

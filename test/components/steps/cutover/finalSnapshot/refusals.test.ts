@@ -2,12 +2,12 @@ import { join } from "node:path";
 import { tmpdir } from "node:os";
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
-import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
-import type { AnyContext } from "../../../../../components/run/step";
-import { runPhases } from "../../../../../components/steps/runStep";
-import { StepFixture, RAFT_VALUES, JOBS, pausedOnRaft } from "../../../../support/fixtures/stepContext";
-import { refusesToAct, refuses } from "../../../../support/refuses";
-import { tempFolder } from "../../../../support/tempFolder";
+import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot.ts";
+import type { AnyContext } from "../../../../../components/run/step.ts";
+import { runPhases } from "../../../../../components/steps/runStep.ts";
+import { StepFixture, RAFT_VALUES, JOBS, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
+import { refusesToAct, refuses } from "../../../../support/refuses.ts";
+import { tempFolder } from "../../../../support/tempFolder.ts";
 
 /**
  * Returns the cluster at step final-snapshot. The journal records `facts` about the snapshot of stage backup.

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../../../components/cluster/kubeObject";
-import { provenKey } from "../../../../../components/server/unseal/provenKey";
-import { runPhases } from "../../../../../components/steps/runStep";
-import { init } from "../../../../../components/steps/cutover/init";
-import { prepareKeyWriter } from "../../../../../components/openbao/keys/keySecretWriter";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import type { KubeObject } from "../../../../../components/cluster/kubeObject.ts";
+import { provenKey } from "../../../../../components/server/unseal/provenKey.ts";
+import { runPhases } from "../../../../../components/steps/runStep.ts";
+import { init } from "../../../../../components/steps/cutover/init.ts";
+import { prepareKeyWriter } from "../../../../../components/openbao/keys/keySecretWriter.ts";
 import {
   base64,
   CLAIM,
   EmptyStoreFixture,
   keySecretOf,
   THEIRS,
-} from "../../../../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET, SCALE } from "../../../../support/fixtures/stepContext";
-import { FakeKube } from "../../../../support/fakes/fakeKube";
-import { refuses } from "../../../../support/refuses";
-import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
+} from "../../../../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET, SCALE } from "../../../../support/fixtures/stepContext.ts";
+import { FakeKube } from "../../../../support/fakes/fakeKube.ts";
+import { refuses } from "../../../../support/refuses.ts";
+import { concealedKeys } from "../../../../support/fixtures/concealedKeys.ts";
 
 const ESCROW = "openbao-unseal-before-reseed";
 

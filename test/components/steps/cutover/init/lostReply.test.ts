@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { OpenBaoUnreachable, NoAnswer } from "../../../../../components/openbao/openBaoClient";
-import { init } from "../../../../../components/steps/cutover/init";
-import { restore } from "../../../../../components/steps/cutover/restore";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { OpenBaoUnreachable, NoAnswer } from "../../../../../components/openbao/openBaoClient.ts";
+import { init } from "../../../../../components/steps/cutover/init.ts";
+import { restore } from "../../../../../components/steps/cutover/restore.ts";
 import {
   base64,
   CLAIM,
   EmptyStoreFixture,
   keySecretOf,
   THEIRS,
-} from "../../../../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET } from "../../../../support/fixtures/stepContext";
-import { refuses, rejection } from "../../../../support/refuses";
-import { printed } from "../../../../support/printed";
+} from "../../../../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET } from "../../../../support/fixtures/stepContext.ts";
+import { refuses, rejection } from "../../../../support/refuses.ts";
+import { printed } from "../../../../support/printed.ts";
 
 const SEAL = "GET /v1/sys/seal-status";
 

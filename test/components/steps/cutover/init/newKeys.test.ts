@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { prepareKeyWriter } from "../../../../../components/openbao/keys/keySecretWriter";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { UnexpectedReply } from "../../../../../components/openbao/openBaoStatus";
-import { init } from "../../../../../components/steps/cutover/init";
+import { prepareKeyWriter } from "../../../../../components/openbao/keys/keySecretWriter.ts";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { UnexpectedReply } from "../../../../../components/openbao/openBaoStatus.ts";
+import { init } from "../../../../../components/steps/cutover/init.ts";
 import {
   base64,
   CLAIM,
   EmptyStoreFixture,
   keySecretOf,
-} from "../../../../support/fixtures/emptyStoreFixture";
-import { KEY_SECRET } from "../../../../support/fixtures/stepContext";
-import { FakeKube } from "../../../../support/fakes/fakeKube";
-import { refuses, rejection } from "../../../../support/refuses";
-import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
+} from "../../../../support/fixtures/emptyStoreFixture.ts";
+import { KEY_SECRET } from "../../../../support/fixtures/stepContext.ts";
+import { FakeKube } from "../../../../support/fakes/fakeKube.ts";
+import { refuses, rejection } from "../../../../support/refuses.ts";
+import { concealedKeys } from "../../../../support/fixtures/concealedKeys.ts";
 
 describe("step init, once the server has returned the new keys (F15),", () => {
   let empty: EmptyStoreFixture;

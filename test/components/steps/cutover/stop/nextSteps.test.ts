@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
-import { stop } from "../../../../../components/steps/cutover/stop";
-import { runPhases, runWithNext } from "../../../../../components/steps/runStep";
-import { JOBS, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
-import { podOfJob } from "../../../../support/fakes/jobsEnd";
-import { obeyed } from "../../../../support/fixtures/obeyedFixture";
-import { fixtures } from "../../../../support/fixtures/stepFixtures";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod.ts";
+import { stop } from "../../../../../components/steps/cutover/stop.ts";
+import { runPhases, runWithNext } from "../../../../../components/steps/runStep.ts";
+import { JOBS, StepFixture, SCALE } from "../../../../support/fixtures/stepContext.ts";
+import { podOfJob } from "../../../../support/fakes/jobsEnd.ts";
+import { obeyed } from "../../../../support/fixtures/obeyedFixture.ts";
+import { fixtures } from "../../../../support/fixtures/stepFixtures.ts";
 
 /**
  * Prepares an old server that is ready to be stopped. The next server starts on Raft with this seal status.

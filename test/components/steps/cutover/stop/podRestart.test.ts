@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
-import { hasCopyContainer } from "../../../../../components/cluster/copyContainer";
-import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
-import { SCRIPTS_SECRET } from "../../../../../components/jobs/copyTemplate";
-import { outdatedPods } from "../../../../../components/server/outdatedPods";
-import { carry } from "../../../../../components/steps/cutover/carry";
-import { stop } from "../../../../../components/steps/cutover/stop";
-import { rollbackBegin } from "../../../../../components/steps/rollback/rollbackBegin";
-import { runPhases, runWithNext } from "../../../../../components/steps/runStep";
-import { COPIED, COPYING, copyingPods, ended, putCopyingPod } from "../../../../support/fakes/copyingPods";
-import { obeyed } from "../../../../support/fixtures/obeyedFixture";
+import { hasCopyContainer } from "../../../../../components/cluster/copyContainer.ts";
+import { KubeError } from "../../../../../components/cluster/kubeClient.ts";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod.ts";
+import { SCRIPTS_SECRET } from "../../../../../components/jobs/copyTemplate.ts";
+import { outdatedPods } from "../../../../../components/server/outdatedPods.ts";
+import { carry } from "../../../../../components/steps/cutover/carry.ts";
+import { stop } from "../../../../../components/steps/cutover/stop.ts";
+import { rollbackBegin } from "../../../../../components/steps/rollback/rollbackBegin.ts";
+import { runPhases, runWithNext } from "../../../../../components/steps/runStep.ts";
+import { COPIED, COPYING, copyingPods, ended, putCopyingPod } from "../../../../support/fakes/copyingPods.ts";
+import { obeyed } from "../../../../support/fixtures/obeyedFixture.ts";
 import {
   JOBS,
   POD,
@@ -19,10 +19,10 @@ import {
   SECRETS,
   STATEFUL_SET,
   StepFixture,
-} from "../../../../support/fixtures/stepContext";
-import { fixtures } from "../../../../support/fixtures/stepFixtures";
-import { podOfJob } from "../../../../support/fakes/jobsEnd";
-import { printed } from "../../../../support/printed";
+} from "../../../../support/fixtures/stepContext.ts";
+import { fixtures } from "../../../../support/fixtures/stepFixtures.ts";
+import { podOfJob } from "../../../../support/fakes/jobsEnd.ts";
+import { printed } from "../../../../support/printed.ts";
 
 const SCRIPTS = `${SECRETS}/${SCRIPTS_SECRET}`;
 const BY_JOB = ["scale 0", "job", "scale 1"];

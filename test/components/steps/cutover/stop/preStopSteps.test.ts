@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
-import { Journal } from "../../../../../components/cluster/journal";
-import { contentOf } from "../../../../../components/openbao/inventory/coverage";
-import { loadInventory } from "../../../../../components/openbao/inventory/inventoryStore";
-import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
-import { runPhases } from "../../../../../components/steps/runStep";
-import { stop } from "../../../../../components/steps/cutover/stop";
-import { comparing } from "../../../../support/fakes/comparing";
-import { jobsEnd } from "../../../../support/fakes/jobsEnd";
-import { STEP_KEY, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
-import { storeOf } from "../../../../support/fixtures/inventoryAccess";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod.ts";
+import { Journal } from "../../../../../components/cluster/journal.ts";
+import { contentOf } from "../../../../../components/openbao/inventory/coverage.ts";
+import { loadInventory } from "../../../../../components/openbao/inventory/inventoryStore.ts";
+import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey.ts";
+import { runPhases } from "../../../../../components/steps/runStep.ts";
+import { stop } from "../../../../../components/steps/cutover/stop.ts";
+import { comparing } from "../../../../support/fakes/comparing.ts";
+import { jobsEnd } from "../../../../support/fakes/jobsEnd.ts";
+import { STEP_KEY, StepFixture, SCALE } from "../../../../support/fixtures/stepContext.ts";
+import { storeOf } from "../../../../support/fixtures/inventoryAccess.ts";
 
 const PROOF = { store: "store", fingerprint: keyFingerprint(STEP_KEY, "store"), largest: 5 };
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { stop } from "../../../../../components/steps/cutover/stop";
-import { runPhases } from "../../../../../components/steps/runStep";
-import { carry } from "../../../../../components/steps/cutover/carry";
-import { refusesToAct, refuses } from "../../../../support/refuses";
-import { StepFixture, RELEASE, SCALE, pausedOnRaft } from "../../../../support/fixtures/stepContext";
-import { pausedFixture, resumeAs } from "../../../../support/fixtures/pausedFixture";
-import { OWNER } from "../../../../support/fixtures/ownedRelease";
-import { threeNodes } from "../../../../support/fixtures/rollbackFixture";
-import { underLease } from "../../../../../components/access/underLease";
+import { stop } from "../../../../../components/steps/cutover/stop.ts";
+import { runPhases } from "../../../../../components/steps/runStep.ts";
+import { carry } from "../../../../../components/steps/cutover/carry.ts";
+import { refusesToAct, refuses } from "../../../../support/refuses.ts";
+import { StepFixture, RELEASE, SCALE, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
+import { pausedFixture, resumeAs } from "../../../../support/fixtures/pausedFixture.ts";
+import { OWNER } from "../../../../support/fixtures/ownedRelease.ts";
+import { threeNodes } from "../../../../support/fixtures/rollbackFixture.ts";
+import { underLease } from "../../../../../components/access/underLease.ts";
 
 describe("step stop refuses before it writes anything", () => {
   it("if Flux is not paused and would start the server again (hazard I1)", () =>

@@ -3,24 +3,24 @@ import { readFileSync } from "node:fs";
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { land } from "../../../../../components/checkout/landing";
-import { networkPolicyObject } from "../../../../../components/cluster/raftPolicyObjects";
-import { Refused } from "../../../../../components/run/step";
-import { landGit } from "../../../../../components/steps/land/landGit";
+import { land } from "../../../../../components/checkout/landing.ts";
+import { networkPolicyObject } from "../../../../../components/cluster/raftPolicyObjects.ts";
+import { Refused } from "../../../../../components/run/step.ts";
+import { landGit } from "../../../../../components/steps/land/landGit.ts";
 import {
   LOCAL_FOLDERS,
   PLATFORM_TREE,
   RAFT_POLICY_FILE,
   REPLICA_FLOOR_FILE,
-} from "../../../../../rehearsal/source/platformFiles";
-import { LandingCheckout } from "../../../../support/fixtures/landingCheckout";
-import { RELEASE } from "../../../../support/fixtures/gateFixture";
-import { StepFixture } from "../../../../support/fixtures/stepContext";
-import { refusesToAct, rejection } from "../../../../support/refuses";
-import { logTo } from "../../../../support/printed";
-import { type HelmRelease, fluxRelease } from "../../../../../components/release/flux/helmRelease";
-import { fluxLanding } from "../../../../../components/release/flux/fluxLanding";
-import { gitValuesOf } from "../../../../../components/checkout/gitValues";
+} from "../../../../../rehearsal/source/platformFiles.ts";
+import { LandingCheckout } from "../../../../support/fixtures/landingCheckout.ts";
+import { RELEASE } from "../../../../support/fixtures/gateFixture.ts";
+import { StepFixture } from "../../../../support/fixtures/stepContext.ts";
+import { refusesToAct, rejection } from "../../../../support/refuses.ts";
+import { logTo } from "../../../../support/printed.ts";
+import { type HelmRelease, fluxRelease } from "../../../../../components/release/flux/helmRelease.ts";
+import { fluxLanding } from "../../../../../components/release/flux/fluxLanding.ts";
+import { gitValuesOf } from "../../../../../components/checkout/gitValues.ts";
 
 const NETPOL = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft";
 const { spec } = networkPolicyObject({ namespace: "openbao", release: "openbao" }, ["Ingress", "Egress"]);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { land } from "../../../../../components/checkout/landing";
-import { Refused } from "../../../../../components/run/step";
-import { landGit } from "../../../../../components/steps/land/landGit";
-import { LandingCheckout, putHook } from "../../../../support/fixtures/landingCheckout";
-import { StepFixture } from "../../../../support/fixtures/stepContext";
+import { land } from "../../../../../components/checkout/landing.ts";
+import { Refused } from "../../../../../components/run/step.ts";
+import { landGit } from "../../../../../components/steps/land/landGit.ts";
+import { LandingCheckout, putHook } from "../../../../support/fixtures/landingCheckout.ts";
+import { StepFixture } from "../../../../support/fixtures/stepContext.ts";
 
 describe("step land-git with a remote repository (hazard F69)", () => {
   let made: LandingCheckout;

@@ -1,4 +1,4 @@
-import type { FakeKube } from "../../../../support/fakes/fakeKube";
+import type { FakeKube } from "../../../../support/fakes/fakeKube.ts";
 
 interface Said {
   readonly metadata?: { readonly annotations?: Record<string, string> };

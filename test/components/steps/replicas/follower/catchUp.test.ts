@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { kubectl } from "../../../../../components/config/commands";
-import { commandsOf, remedyOf } from "../../../../../components/config/remedy";
-import { FollowerFixture } from "../../../../support/fixtures/followerFixture";
-import { rejection } from "../../../../support/refuses";
-import { simulateTime } from "../../../../support/simulatedTime";
+import { kubectl } from "../../../../../components/config/commands.ts";
+import { commandsOf, remedyOf } from "../../../../../components/config/remedy.ts";
+import { FollowerFixture } from "../../../../support/fixtures/followerFixture.ts";
+import { rejection } from "../../../../support/refuses.ts";
+import { simulateTime } from "../../../../support/simulatedTime.ts";
 
 const LEADER_INDEX = 60;
 

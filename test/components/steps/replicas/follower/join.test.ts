@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
-import { OpenBaoUnreachable, type OpenBaoReply } from "../../../../../components/openbao/openBaoClient";
-import { isUnsealedByHook, wasUnsealedTwice } from "../../../../../components/server/unseal/doubleUnseal";
-import { follower } from "../../../../../components/steps/replicas/follower";
-import { unsealPod } from "../../../../../components/server/unseal/giveKey";
-import { fakeServer, peer, intercepted } from "../../../../support/fakes/fakeOpenBao";
-import { fileOfJob, jobsEnd } from "../../../../support/fakes/jobsEnd";
-import { JOBS, StepFixture, STATEFUL_SET, pausedOnRaft } from "../../../../support/fixtures/stepContext";
-import { simulateTime } from "../../../../support/simulatedTime";
+import { OpenBaoUnreachable, type OpenBaoReply } from "../../../../../components/openbao/openBaoClient.ts";
+import { isUnsealedByHook, wasUnsealedTwice } from "../../../../../components/server/unseal/doubleUnseal.ts";
+import { follower } from "../../../../../components/steps/replicas/follower.ts";
+import { unsealPod } from "../../../../../components/server/unseal/giveKey.ts";
+import { fakeServer, peer, intercepted } from "../../../../support/fakes/fakeOpenBao.ts";
+import { fileOfJob, jobsEnd } from "../../../../support/fakes/jobsEnd.ts";
+import { JOBS, StepFixture, STATEFUL_SET, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../../../support/simulatedTime.ts";
 
 const LOG = "/api/v1/namespaces/openbao/pods/openbao-1/log";
 const START = "2026-01-01T00:00:00.000Z [INFO]  core: vault is unsealed\n";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { untilSteady, readUptime, type Uptime } from "../../../../../components/steps/replicas/probation";
-import { podUids } from "../../../../../components/server/serverPods";
-import { FollowerFixture } from "../../../../support/fixtures/followerFixture";
-import { PODS, STATEFUL_SET } from "../../../../support/fixtures/stepContext";
-import { simulateTime } from "../../../../support/simulatedTime";
+import { untilSteady, readUptime, type Uptime } from "../../../../../components/steps/replicas/probation.ts";
+import { podUids } from "../../../../../components/server/serverPods.ts";
+import { FollowerFixture } from "../../../../support/fixtures/followerFixture.ts";
+import { PODS, STATEFUL_SET } from "../../../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../../../support/simulatedTime.ts";
 
 const PAIR = ["openbao-1", "openbao-2"];
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { remedyOf } from "../../../../../components/config/remedy";
-import { FollowerFixture } from "../../../../support/fixtures/followerFixture";
-import { PODS, STATEFUL_SET } from "../../../../support/fixtures/stepContext";
-import { rejection } from "../../../../support/refuses";
-import { simulateTime } from "../../../../support/simulatedTime";
+import { remedyOf } from "../../../../../components/config/remedy.ts";
+import { FollowerFixture } from "../../../../support/fixtures/followerFixture.ts";
+import { PODS, STATEFUL_SET } from "../../../../support/fixtures/stepContext.ts";
+import { rejection } from "../../../../support/refuses.ts";
+import { simulateTime } from "../../../../support/simulatedTime.ts";
 
 const INPUT = { podTimeoutSeconds: 80 };
 const RUNNING = { restartCount: 0, started: true, state: { running: {} } };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { follower } from "../../../../../components/steps/replicas/follower";
-import { fakeServer, type FakePeer } from "../../../../support/fakes/fakeOpenBao";
-import { pausedOnRaft } from "../../../../support/fixtures/stepContext";
+import { follower } from "../../../../../components/steps/replicas/follower.ts";
+import { fakeServer, type FakePeer } from "../../../../support/fakes/fakeOpenBao.ts";
+import { pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
 
 const FOLLOWER = "/api/v1/namespaces/openbao/pods/openbao-1";
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { follower } from "../../../../../components/steps/replicas/follower";
-import { rollbackBegin } from "../../../../../components/steps/rollback/rollbackBegin";
-import { rollbackStop } from "../../../../../components/steps/rollback/rollbackStop";
-import { refusesToAct } from "../../../../support/refuses";
-import { StepFixture, SERVER_LABELS, PODS, pausedOnRaft } from "../../../../support/fixtures/stepContext";
-import { CLAIM, moved } from "../../../../support/fixtures/rollbackFixture";
-import { peer } from "../../../../support/fakes/fakeOpenBao";
-import { waits } from "../../../../support/fixtures/workloadObjects";
-import { prints } from "../../../../support/printed";
-import { simulateTime } from "../../../../support/simulatedTime";
+import { follower } from "../../../../../components/steps/replicas/follower.ts";
+import { rollbackBegin } from "../../../../../components/steps/rollback/rollbackBegin.ts";
+import { rollbackStop } from "../../../../../components/steps/rollback/rollbackStop.ts";
+import { refusesToAct } from "../../../../support/refuses.ts";
+import { StepFixture, SERVER_LABELS, PODS, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
+import { CLAIM, moved } from "../../../../support/fixtures/rollbackFixture.ts";
+import { peer } from "../../../../support/fakes/fakeOpenBao.ts";
+import { waits } from "../../../../support/fixtures/workloadObjects.ts";
+import { prints } from "../../../../support/printed.ts";
+import { simulateTime } from "../../../../support/simulatedTime.ts";
 
 const SCALE = /\/scale$/;
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { applyReplicas } from "../../../../../components/steps/replicas/applyReplicas";
-import { FollowerFixture, type FollowerFault } from "../../../../support/fixtures/followerFixture";
-import { rejection } from "../../../../support/refuses";
-import { simulateTime } from "../../../../support/simulatedTime";
+import { applyReplicas } from "../../../../../components/steps/replicas/applyReplicas.ts";
+import { FollowerFixture, type FollowerFault } from "../../../../support/fixtures/followerFixture.ts";
+import { rejection } from "../../../../support/refuses.ts";
+import { simulateTime } from "../../../../support/simulatedTime.ts";
 
 const ALL = ["openbao-0", "openbao-1", "openbao-2"];
 

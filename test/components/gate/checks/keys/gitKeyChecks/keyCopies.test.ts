@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checks } from "../../../../../../components/gate/checks/checks";
-import { formatReport } from "../../../../../../components/gate/report";
-import { gitIn, gitTemplate, type Git } from "../../../../../support/fixtures/gitTemplate";
-import { base64, configOf, standaloneFixture, UNSEAL_KEY } from "../../../../../support/fixtures/gateFixture";
-import { tempFolder } from "../../../../../support/tempFolder";
+import { checks } from "../../../../../../components/gate/checks/checks.ts";
+import { formatReport } from "../../../../../../components/gate/report.ts";
+import { gitIn, gitTemplate, type Git } from "../../../../../support/fixtures/gitTemplate.ts";
+import { base64, configOf, standaloneFixture, UNSEAL_KEY } from "../../../../../support/fixtures/gateFixture.ts";
+import { tempFolder } from "../../../../../support/tempFolder.ts";
 
 const OTHER = "ab".repeat(32);
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checks } from "../../../../../../components/gate/checks/checks";
-import { blocks, formatReport } from "../../../../../../components/gate/report";
-import { writeSopsKeyFile } from "../../../../../../components/checkout/sopsKeyFile";
-import { RESEED } from "../../../../../support/fixtures/carryFixtures";
-import { FakeSops, RULES } from "../../../../../support/fakes/fakeSops";
-import { gitIn, gitTemplate, type Git } from "../../../../../support/fixtures/gitTemplate";
+import { checks } from "../../../../../../components/gate/checks/checks.ts";
+import { blocks, formatReport } from "../../../../../../components/gate/report.ts";
+import { writeSopsKeyFile } from "../../../../../../components/checkout/sopsKeyFile.ts";
+import { RESEED } from "../../../../../support/fixtures/carryFixtures.ts";
+import { FakeSops, RULES } from "../../../../../support/fakes/fakeSops.ts";
+import { gitIn, gitTemplate, type Git } from "../../../../../support/fixtures/gitTemplate.ts";
 import {
   configOf,
   JOURNAL,
@@ -14,9 +14,9 @@ import {
   ROOT_TOKEN,
   standaloneFixture,
   UNSEAL_KEY,
-} from "../../../../../support/fixtures/gateFixture";
-import { concealedKeys } from "../../../../../support/fixtures/concealedKeys";
-import { printed } from "../../../../../support/printed";
+} from "../../../../../support/fixtures/gateFixture.ts";
+import { concealedKeys } from "../../../../../support/fixtures/concealedKeys.ts";
+import { printed } from "../../../../../support/printed.ts";
 
 const FILE = "k8s/unseal.yaml";
 const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };

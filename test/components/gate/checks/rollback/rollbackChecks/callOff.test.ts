@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { formatReport } from "../../../../../../components/gate/report";
+import { formatReport } from "../../../../../../components/gate/report.ts";
 import {
   configOf,
   JOURNAL,
@@ -7,7 +7,7 @@ import {
   raftFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../../support/fixtures/gateFixture";
+} from "../../../../../support/fixtures/gateFixture.ts";
 
 describe("the gate of a migration run after an unfinished rollback (hazards F67 and F68)", () => {
   const forward = configOf({ stage: "replicas" });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../../../../config";
-import { checks } from "../../../../../../components/gate/checks/checks";
-import { findingLines } from "../../../../../../components/gate/findingLines";
-import { blocks, formatReport, type GateReport } from "../../../../../../components/gate/report";
-import { keyFingerprint } from "../../../../../../components/openbao/keys/proveKey";
-import { VALUES_ANNOTATION } from "../../../../../../components/release/values/originalValues";
+import { parseConfig } from "../../../../../../config.ts";
+import { checks } from "../../../../../../components/gate/checks/checks.ts";
+import { findingLines } from "../../../../../../components/gate/findingLines.ts";
+import { blocks, formatReport, type GateReport } from "../../../../../../components/gate/report.ts";
+import { keyFingerprint } from "../../../../../../components/openbao/keys/proveKey.ts";
+import { VALUES_ANNOTATION } from "../../../../../../components/release/values/originalValues.ts";
 import {
   configOf,
   JOURNAL,
@@ -17,7 +17,7 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../../../support/fixtures/gateFixture";
+} from "../../../../../support/fixtures/gateFixture.ts";
 
 const config = configOf({ stage: "replicas", rollback: "discard-writes" });
 const MOVED = [
