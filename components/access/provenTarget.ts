@@ -9,7 +9,7 @@ import { readKeyFile } from "../openbao/keys/keyFile.ts";
 import { unlessNoKey } from "../openbao/keys/keySecret.ts";
 import { isProvenKey } from "../openbao/keys/unsealMethod.ts";
 import type { TrustedServer } from "../openbao/podTrust.ts";
-import { readJournalOf } from "../run/releaseJournal.ts";
+import { readJournalOf } from "../run/state/releaseJournal.ts";
 import { Refused } from "../run/step.ts";
 
 /** What a stack knows about its server. */

@@ -9,7 +9,7 @@ import { removeIfExists } from "../cluster/kubeClient.ts";
 import type { KubeObject } from "../cluster/kubeObject.ts";
 import { LeaseHeld } from "../cluster/lease.ts";
 import { kubectl } from "../config/commands.ts";
-import { phaseOf } from "../run/phase.ts";
+import { phaseOf } from "../run/state/deriveState.ts";
 import type { StepContext } from "../run/step.ts";
 import { removeIfFinished } from "./finishedJobs.ts";
 import { keepFailedJobLog, readJobLog } from "./jobLog.ts";

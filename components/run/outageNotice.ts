@@ -8,7 +8,7 @@ import type { StepContext } from "./step.ts";
 import type { EveryStep } from "../cluster/stepFacts.ts";
 import type { Remedy } from "../config/remedy.ts";
 import { linkWatch } from "../cluster/link/linkWatch.ts";
-import { phaseOf, STOP_STEPS, UNSEAL_STEPS } from "./phase.ts";
+import { phaseOf, STOP_STEPS, UNSEAL_STEPS } from "./state/deriveState.ts";
 import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
 import { isRollbackStep } from "../cluster/stepIds.ts";
 

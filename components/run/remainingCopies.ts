@@ -12,7 +12,7 @@ import { at } from "../cluster/fields.ts";
 import { isFollowerStep } from "../cluster/stepIds.ts";
 import { docsPath, kubectl, own, setConfig, type Command } from "../config/commands.ts";
 import type { MigrationConfig } from "../config/configSchema.ts";
-import { rollbackState } from "./rollbackState.ts";
+import { rollbackState } from "./state/rollbackProgress.ts";
 import { hasRun } from "./setAside.ts";
 
 const FOLDER = ".openbao-raft-migration";

@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import { isDeadLocalProcess } from "../cluster/lease.ts";
 import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
-import { phaseOf } from "./phase.ts";
+import { phaseOf } from "./state/deriveState.ts";
 import { isPassedStep, followsStop } from "./plan.ts";
 import { Refused, type StepContext } from "./step.ts";
 import { withAbortableWaits } from "./waitGuard.ts";

@@ -2,7 +2,7 @@ import { isEntryOf, type KnownStepId } from "../cluster/journal.ts";
 import { isMarked } from "../release/pause/pauseRecord.ts";
 import type { StepContext, Facts } from "../run/step.ts";
 import { readServerState, type ServerState } from "./serverState.ts";
-import { phaseOf } from "../run/phase.ts";
+import { phaseOf } from "../run/state/deriveState.ts";
 
 /**
  * Returns true once the cutover has suspended the release and has also stopped the server or switched it to

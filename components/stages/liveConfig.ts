@@ -9,11 +9,11 @@ import { existingRaftConfig, raftTarget } from "../release/values/raftTarget.ts"
 import { readSetNodeId } from "../release/values/raftLayer.ts";
 import { readRelease } from "../release/releaseReader.ts";
 import { deliveryInfo } from "../release/deliveryInfo.ts";
-import { readJournalOf } from "../run/releaseJournal.ts";
+import { readJournalOf } from "../run/state/releaseJournal.ts";
 import { storeFacts, type StoreFacts } from "../run/storeFacts.ts";
 import { wantsRaft } from "../release/release.ts";
 import { areValuesAhead, derivesValues } from "../run/raftSource.ts";
-import { phaseOf } from "../run/phase.ts";
+import { phaseOf } from "../run/state/deriveState.ts";
 
 /** The settings from which stage cutover builds its Helm values. They are read from the live release. */
 export interface LiveConfig {

@@ -2,7 +2,7 @@
 // has passed.
 import * as pulumi from "@pulumi/pulumi";
 import { currentEntries, isEntryOf, type JournalRun } from "../cluster/journal.ts";
-import { readReleaseJournal } from "../run/releaseJournal.ts";
+import { readReleaseJournal } from "../run/state/releaseJournal.ts";
 import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
 import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema.ts";
 import { boundPlanFile } from "../gate/approval/boundPlan.ts";

@@ -5,7 +5,7 @@ import { rehearsedStages } from "../gate/checks/backup/rehearsalChecks.ts";
 import type { PassedGate } from "../gate/gate.ts";
 import type { Evidence } from "../run/evidence/evidence.ts";
 import type { PlanParts } from "../run/evidence/planDigest.ts";
-import { stageName } from "../run/rollbackState.ts";
+import { stageName } from "../run/state/rollbackProgress.ts";
 import { clusterProvider } from "./resources/clusterProvider.ts";
 import { exportEarly, outageWarning, readEvidence, targetOf } from "./stackOutputs.ts";
 import { StagePassed } from "./stagePassed.ts";

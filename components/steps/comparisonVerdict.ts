@@ -5,7 +5,7 @@
 // copy, or with `inventory.strict`, every missing item stops it.
 import { randomBytes } from "node:crypto";
 import { isEntryOf } from "../cluster/journal.ts";
-import { phaseOf } from "../run/phase.ts";
+import { phaseOf } from "../run/state/deriveState.ts";
 import type { Facts, NotCompared } from "../cluster/stepFacts.ts";
 import { amount } from "../text/text.ts";
 import { docsPath, bao as baoCommand, setConfig, type Command } from "../config/commands.ts";

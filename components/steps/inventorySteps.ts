@@ -1,7 +1,7 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
 import { isEntryOf } from "../cluster/journal.ts";
-import { readReleaseJournal } from "../run/releaseJournal.ts";
+import { readReleaseJournal } from "../run/state/releaseJournal.ts";
 import type { StepId } from "../cluster/stepFacts.ts";
 import { findAffectedMounts } from "../openbao/differences/affectedMounts.ts";
 import { withUnlistedNames } from "../openbao/inventory/baseline.ts";

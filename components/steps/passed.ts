@@ -8,7 +8,7 @@ import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from 
 import { planDigest } from "../run/evidence/planDigest.ts";
 import { STAGES, type Stage } from "../config/configSchema.ts";
 import type { Facts, Step, StepContext, Observation } from "../run/step.ts";
-import { isEndOf } from "../run/phase.ts";
+import { isEndOf } from "../run/state/deriveState.ts";
 import { refuseSealedVoters } from "./replicas/sealedVoters.ts";
 import { removeUnusedInventories } from "./inventorySteps.ts";
 

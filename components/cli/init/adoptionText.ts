@@ -14,7 +14,7 @@ import { placeOf, statusOf, type Target } from "../../gate/status/status.ts";
 import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText.ts";
 import { prose } from "../../text/prose.ts";
 import { isDeadLocalProcess } from "../../cluster/lease.ts";
-import { phaseOf, type PhaseName } from "../../run/phase.ts";
+import { phaseOf, type PhaseName } from "../../run/state/deriveState.ts";
 import { changedSettings } from "./adoptedStack.ts";
 import { concessionsOf } from "./consent.ts";
 import type { FoundMigration } from "./findMigration.ts";

@@ -31,7 +31,7 @@ import { numberAt, textAt } from "../../cluster/fields.ts";
 import type { ValuesSource } from "../../release/landing.ts";
 import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
 import { readSettings, type Settings } from "../../run/storedSettings.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { describeNeighbours, describeOtherMigration } from "../../gate/derived/neighbours.ts";
 import { readNeighbours } from "../../gate/read/server/readNeighbours.ts";
 import { caCandidates } from "./caCandidates.ts";

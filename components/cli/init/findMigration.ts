@@ -9,8 +9,8 @@ import { methodOfSteps, settingsOfPlan } from "../../gate/derived/journalSetting
 import { findServers, type FoundServer } from "../../gate/read/server/findServers.ts";
 import { pausedDelivery } from "../../release/detectDelivery.ts";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings.ts";
-import { phaseOf } from "../../run/phase.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { clean } from "../../text/text.ts";
 import { isFollowerStep, ordinalOf } from "../../cluster/stepIds.ts";
 

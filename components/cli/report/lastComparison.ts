@@ -11,7 +11,7 @@ import {
   type ComparisonCounts,
 } from "../../run/comparisonLine.ts";
 import { verdictOfCutover, verdictOfRollback } from "./lossVerdict.ts";
-import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks.ts";
+import { countDiscarded, findRollbacks, type Rollback } from "../../run/state/rollbacks.ts";
 
 /** The steps that compare the content of the real server with an inventory. */
 export const COMPARISONS = [

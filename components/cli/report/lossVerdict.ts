@@ -1,7 +1,7 @@
 // Decides whether "0 lost" may follow the count of a verified copy. Equal bytes are not enough for that: each entry whose name
 // could change must also open, and the issuer of identity tokens must have been written again.
 import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
-import { pendingIssuers } from "../../run/issuerRecord.ts";
+import { pendingIssuers } from "../../run/state/issuerRecord.ts";
 
 const WITHOUT_ISSUER = ", but the issuer of identity tokens has not been restored yet";
 const UNKNOWN_ISSUER = ", but it is not known whether the issuer of identity tokens has arrived";

@@ -29,9 +29,9 @@ import { lastVerifiedSnapshot } from "../../run/provedSnapshot.ts";
 import { compareVersions } from "../../text/version.ts";
 import type { ReportBlock, ReportDocument, ReportTable } from "./document.ts";
 import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison.ts";
-import { findOutages, type Outage, NOT_RECORDED } from "./outages.ts";
-import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks.ts";
-import { isEndOf } from "../../run/phase.ts";
+import { findOutages, type Outage, NOT_RECORDED } from "../../run/state/outages.ts";
+import { countDiscarded, findRollbacks, type Rollback } from "../../run/state/rollbacks.ts";
+import { isEndOf } from "../../run/state/deriveState.ts";
 import { awaitedMerge } from "../../gate/status/advice.ts";
 
 /** The Kubernetes objects of one kind that the program created, and that still exist. */

@@ -16,7 +16,7 @@ import { parseArguments, print, type Command } from "../terminal.ts";
 import { renderHtml, renderMarkdown } from "./document.ts";
 import { buildMigrationReport, type Leftover } from "./migrationReport.ts";
 import { JOURNAL_NAME } from "../../cluster/journal.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 
 const USAGE = `npm run report -- STACK [--out FOLDER]
   (with the installed package: npx openbao-raft-migration report STACK)

@@ -9,12 +9,12 @@ import { diagnosePod } from "../../gate/diagnosis/podDiagnosis.ts";
 import { sealIsChanging, pod0, followersHaveJoined, server0 } from "../../gate/derived/progress.ts";
 import { valueOr } from "../../gate/read/observed.ts";
 import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
-import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { unsealMethodIn } from "../../gate/derived/seal.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { isTransientFailure } from "../../openbao/requestFailure.ts";
 import { Refused } from "../../run/step.ts";
-import { isDone, phaseOf } from "../../run/phase.ts";
+import { isDone, phaseOf } from "../../run/state/deriveState.ts";
 
 /** The reasons of a waiting container which show that its start has already failed. */
 const FAILED_START = /BackOff|^InvalidImageName$|^ErrImageNeverPull$/;

@@ -5,7 +5,7 @@ import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
 import { VERBOSE } from "../../gate/report.ts";
 import { withLiveAccess, located } from "../../gate/read/liveAccess.ts";
 import { deliveryInfo } from "../../release/deliveryInfo.ts";
-import { isRolledBack, withNamedRollbackMode } from "../../run/rollbackState.ts";
+import { isRolledBack, withNamedRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { readOpenTasks, type OpenTask } from "../../gate/status/openTasks.ts";
 import { withFolderLock } from "./folderLock.ts";
 import { lastScreen } from "./lastScreen.ts";
@@ -28,7 +28,7 @@ import {
   recordUpdate,
   type StackLock,
 } from "./stackLock.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 import { copyStatusOf } from "../../cluster/copyContainer.ts";
 import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths.ts";
@@ -37,7 +37,7 @@ import { runOnCluster } from "../commandContext.ts";
 import { readStatusFacts } from "../../gate/read/readStatusFacts.ts";
 import { endOutage, stepsThatEndOutage, withSettings } from "./withoutStack.ts";
 import { applyDecision } from "../decide.ts";
-import { readJournalOf } from "../../run/releaseJournal.ts";
+import { readJournalOf } from "../../run/state/releaseJournal.ts";
 import { stepsForConfig } from "../../run/plan.ts";
 
 type Env = Readonly<Record<string, string>>;

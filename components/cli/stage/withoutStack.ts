@@ -9,7 +9,7 @@ import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
 import { valueOr } from "../../gate/read/observed.ts";
 import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
 import { stepsForConfig } from "../../run/plan.ts";
-import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { Refused } from "../../run/step.ts";
 import type { StepRecord } from "../../run/stepRecord.ts";
 import { stepTitle } from "../../run/stepTitles.ts";

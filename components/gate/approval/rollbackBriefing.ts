@@ -2,7 +2,7 @@
 import { lastDone } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { distanceSeconds, expectedRollbackSeconds } from "../../run/expectedOutage.ts";
-import { formatAge, rollbackState } from "../../run/rollbackState.ts";
+import { formatAge, rollbackState } from "../../run/state/rollbackProgress.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
 import { isDataMigrated, server0 } from "../derived/progress.ts";

@@ -1,6 +1,6 @@
 // The sentences with which the gate, `status` and `init` explain that a namespace has several releases.
 import { docsPath } from "../../config/commands.ts";
-import type { OtherMigration } from "../../run/releaseJournal.ts";
+import type { OtherMigration } from "../../run/state/releaseJournal.ts";
 import { clean } from "../../text/text.ts";
 import type { Neighbour } from "../read/server/readNeighbours.ts";
 

@@ -1,4 +1,4 @@
-// Applies the phase (run/phase.ts) to what the gate has read, and answers the questions that checks ask about it.
+// Applies the phase (run/state/deriveState.ts) to what the gate has read, and answers the questions that checks ask about it.
 import { isEntryOf, isForward, type JournalEntry } from "../../cluster/journal.ts";
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { reaches, type Stage, type MigrationConfig } from "../../config/configSchema.ts";
@@ -6,7 +6,7 @@ import { valueOr } from "../read/observed.ts";
 import { openRaftPorts } from "./raftPorts.ts";
 import type { NodeStatus } from "../read/server/readOpenBao.ts";
 import type { ClusterState } from "../read/clusterState.ts";
-import { isDone, phaseOf, type Phase } from "../../run/phase.ts";
+import { isDone, phaseOf, type Phase } from "../../run/state/deriveState.ts";
 
 /** Returns the status of the first server, `<release>-0`, or undefined if it did not answer. */
 export function server0(state: Pick<ClusterState, "servers">): NodeStatus | undefined {

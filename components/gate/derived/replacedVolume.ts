@@ -1,4 +1,4 @@
-import { isNewerThanOldStore } from "../../run/rollbackState.ts";
+import { isNewerThanOldStore } from "../../run/state/rollbackProgress.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
 

@@ -25,11 +25,11 @@ import { withRefusal } from "./refusedSource.ts";
 import { revertChange } from "./revertChange.ts";
 import { secondStore, withOrigin } from "./secondStore.ts";
 import { splitCluster } from "./splitCluster.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart.ts";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication.ts";
 import { activePod } from "../read/server/readServers.ts";
-import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { isEntryOf } from "../../cluster/journal.ts";
 
 export type { Diagnosis };

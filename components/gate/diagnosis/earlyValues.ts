@@ -8,7 +8,7 @@ import { isHeld } from "../read/cluster/readLease.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { Finding } from "./finding.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 import { ACTIVE_LABEL } from "../../chart/objects.ts";
 import { isServerExposed } from "../derived/exposedServer.ts";
 

@@ -5,7 +5,7 @@ import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { joinedNodes } from "../../run/joinedNodes.ts";
-import { isOfStage } from "../../run/phase.ts";
+import { isOfStage } from "../../run/state/deriveState.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { phaseIn, pod0, hasLanded } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";

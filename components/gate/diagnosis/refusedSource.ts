@@ -1,7 +1,7 @@
 // Recognises a server that this release does not migrate, whatever the user changes or decides.
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { refusalOf } from "../../openbao/sources.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 import { server0 } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";

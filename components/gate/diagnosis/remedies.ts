@@ -7,7 +7,7 @@ import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
 import { requestedRollbackMode } from "../../config/rollbackMode.ts";
 import { baoInPod } from "../../openbao/tlsOptions.ts";
-import { rollbackState, currentRollbackMode } from "../../run/rollbackState.ts";
+import { rollbackState, currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { waitsToJoin } from "../derived/raftStores.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";

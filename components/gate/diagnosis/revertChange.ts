@@ -21,7 +21,7 @@ import { phaseIn } from "../derived/progress.ts";
 import { keepFileStorage } from "./keepFileStorage.ts";
 import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
 import { isEntryOf } from "../../cluster/journal.ts";
-import { currentRollbackMode } from "../../run/rollbackState.ts";
+import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";

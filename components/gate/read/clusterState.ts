@@ -2,7 +2,7 @@ import type { AffectedMounts } from "../../openbao/differences/differences.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { ClaimState } from "../../openbao/initClaim.ts";
 import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/storedSettings.ts";
-import type { OtherMigration } from "../../run/releaseJournal.ts";
+import type { OtherMigration } from "../../run/state/releaseJournal.ts";
 import type { Neighbour } from "./server/readNeighbours.ts";
 import type { JournalEntry } from "../../cluster/journal.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";

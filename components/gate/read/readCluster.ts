@@ -32,7 +32,7 @@ import { nodeView, podView, statefulSetView, type PodView, ordinalOf } from "../
 import type { Reader } from "./reader.ts";
 import { pendingContainers, pendingFields } from "./server/pendingContainers.ts";
 import { foreignBackups } from "../../steps/localBackupFile.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { readLeftConfigMaps, readNeighbours } from "./server/readNeighbours.ts";
 import { activeService, configMapName } from "../../chart/objects.ts";
 

@@ -19,7 +19,7 @@ import { readEach } from "./server/readServers.ts";
 import { readSymptoms } from "./server/readSymptoms.ts";
 import { claimView } from "./storage/readStorage.ts";
 import { readUnsealers } from "./workloads/readUnsealers.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { configMapName } from "../../chart/objects.ts";
 
 export type StatusFacts = Pick<

@@ -5,7 +5,7 @@ import { clean } from "../../text/text.ts";
 import { docsPath, own, rollback, type Command } from "../../config/commands.ts";
 import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
 import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode.ts";
-import { isRolledBack, methodRefusal, rollbackState, currentRollbackMode } from "../../run/rollbackState.ts";
+import { isRolledBack, methodRefusal, rollbackState, currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies.ts";
 import { repeatsForMoreNodes } from "../../run/growth.ts";

@@ -1,6 +1,6 @@
 // Tells the user how to restore the issuer of identity tokens, if a run has ended without doing that.
 import { issuerCommands } from "../../openbao/issuer.ts";
-import { pendingIssuers } from "../../run/issuerRecord.ts";
+import { pendingIssuers } from "../../run/state/issuerRecord.ts";
 import { phaseIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";

@@ -5,7 +5,7 @@ import { currentEntries, isEntryOf, lastDone } from "../../cluster/journal.ts";
 import { docsPath, own, type Place } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { remedyLines, type RemedyPart } from "../../config/remedy.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { prose } from "../../text/prose.ts";
 import { clean } from "../../text/text.ts";
 import { MONITORS_CHECK } from "../checks/cluster/alertChecks.ts";

@@ -26,7 +26,7 @@ import { NO_CONTEXT } from "../read/liveAccess.ts";
 import { valueOr } from "../read/observed.ts";
 import { isHeld } from "../read/cluster/readLease.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
-import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase.ts";
+import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/state/deriveState.ts";
 import { phaseIn } from "../derived/progress.ts";
 import { chartInLabels, type ChartVersion } from "../../chart/chartVersion.ts";
 import type { OpenTask } from "./openTasks.ts";

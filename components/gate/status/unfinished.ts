@@ -4,7 +4,7 @@ import type { PodView } from "../../cluster/readWorkload.ts";
 import { clean } from "../../text/text.ts";
 import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
 import { SELF_HEAL_ANNOTATION } from "../../release/external/selfHeal.ts";
-import { isDone, phaseOf } from "../../run/phase.ts";
+import { isDone, phaseOf } from "../../run/state/deriveState.ts";
 import { LEADER_ONLY_ANNOTATION } from "../../server/leaderOnly.ts";
 import { nextStartOf } from "../diagnosis/nextStart.ts";
 import { isOutdated } from "../diagnosis/replacePod.ts";

@@ -20,7 +20,7 @@ import {
   type NextImage,
 } from "../../openbao/upgrade/releases.ts";
 import { deliveryInfo } from "../../release/deliveryInfo.ts";
-import { readReleaseJournal } from "../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { clean } from "../../text/text.ts";
 import { compareVersions, isAtLeast } from "../../text/version.ts";
 import { readerWith, type ReadAccess } from "../read/clusterState.ts";

@@ -13,7 +13,7 @@ import { isEntryFor, serverObjects } from "./serverObjects.ts";
 import { isBlocked } from "./syncBlock.ts";
 import { INITIATOR, operationId } from "./syncOperation.ts";
 import { isEntryOf, isOfMigration, ROLLBACK_END } from "../../cluster/journal.ts";
-import { readJournalOf } from "../../run/releaseJournal.ts";
+import { readJournalOf } from "../../run/state/releaseJournal.ts";
 
 export const REPAIR_PAUSE: readonly RemedyPart[] = [
   "Pause the Application again, with the Helm values of the migration:",

@@ -11,7 +11,7 @@ import { helmReleaseIn } from "../flux/helmRelease.ts";
 import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceSet.ts";
 import { requestNow } from "../flux/fluxPause.ts";
 import { annotateResourceSet } from "../flux/fluxCommands.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 
 /** An object that can be suspended: a Kustomization, a HelmRelease or a CronJob. */
 export interface Suspendable extends KubeObject {

@@ -5,7 +5,7 @@
 import { NoKey } from "../../openbao/keys/keySecret.ts";
 import { keyBackupName, isCopied, backUpKeySecret, putBack } from "../../openbao/keys/keySecretWriter.ts";
 import { withInitRefusals } from "../emptyStore.ts";
-import { stageName } from "../../run/rollbackState.ts";
+import { stageName } from "../../run/state/rollbackProgress.ts";
 import { Refused, type StepContext } from "../../run/step.ts";
 import { keyPlace } from "../../openbao/keys/keySource.ts";
 import type { Concealed } from "../../openbao/keys/concealed.ts";

@@ -4,7 +4,7 @@
 // only a rollback removes the fence file. Step carry or step set-aside has normally written it before the
 // first start on Raft. This step confirms that, and writes the file if an earlier version of this program did
 // the migration.
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step.ts";
 import { setGuard } from "../../server/volumeGuard.ts";
 import { readServerState } from "../../server/serverState.ts";

@@ -9,7 +9,7 @@ import { deliveryOf } from "../../release/deliveryOf.ts";
 import { refuseObstacle } from "../../release/applyRelease.ts";
 import { isPastStop } from "../../server/stoppedServer.ts";
 import { allPaused, pauseAll, waitUntilIdle } from "../../release/pause/pausing.ts";
-import { ALREADY_MIGRATED } from "../../run/rollbackState.ts";
+import { ALREADY_MIGRATED } from "../../run/state/rollbackProgress.ts";
 import type { Step, Observation } from "../../run/step.ts";
 import { hasValuesRecord } from "../../release/values/originalValues.ts";
 import { readServerState } from "../../server/serverState.ts";

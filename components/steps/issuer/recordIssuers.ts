@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isEntryOf } from "../../cluster/journal.ts";
 import { readIssuers } from "../../openbao/issuer.ts";
-import { lastIssuerRecord, type RecordId } from "../../run/issuerRecord.ts";
+import { lastIssuerRecord, type RecordId } from "../../run/state/issuerRecord.ts";
 import { Refused, type Facts, type StepContext } from "../../run/step.ts";
 import { readControl } from "../../server/trialRun.ts";
 

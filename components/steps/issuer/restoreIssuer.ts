@@ -9,8 +9,8 @@ import { shownId } from "../../openbao/inventory/compareInventory.ts";
 import { Digester } from "../../openbao/inventory/digester.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
 import { ISSUER_PATH, issuerCommands } from "../../openbao/issuer.ts";
-import { lastIssuerRecord, pendingIssuers } from "../../run/issuerRecord.ts";
-import { isDone, phaseOf } from "../../run/phase.ts";
+import { lastIssuerRecord, pendingIssuers } from "../../run/state/issuerRecord.ts";
+import { isDone, phaseOf } from "../../run/state/deriveState.ts";
 import {
   Refused,
   verifiedByAct,

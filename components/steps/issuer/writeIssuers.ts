@@ -7,8 +7,8 @@ import type { Credential } from "../../openbao/keys/concealed.ts";
 import { tokenProblem } from "../../openbao/keys/tokenProblem.ts";
 import type { OpenBao } from "../../openbao/openBaoClient.ts";
 import { health } from "../../openbao/openBaoStatus.ts";
-import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/issuerRecord.ts";
-import { STOP_STEPS } from "../../run/phase.ts";
+import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/state/issuerRecord.ts";
+import { STOP_STEPS } from "../../run/state/deriveState.ts";
 import type { Facts, StepContext } from "../../run/step.ts";
 import { watchingSetup } from "../../server/watchSetup.ts";
 

@@ -7,12 +7,12 @@ import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob.ts";
 import { describeLeft, type CopyKind } from "../../run/remainingCopies.ts";
-import { isNewerThanOldStore } from "../../run/rollbackState.ts";
+import { isNewerThanOldStore } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step.ts";
 import { findDataClaim } from "../../server/serverPods.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { whyClusterIsDegraded } from "./wholeCluster.ts";
-import { readJournalOf } from "../../run/releaseJournal.ts";
+import { readJournalOf } from "../../run/state/releaseJournal.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {

@@ -19,7 +19,7 @@ import type { Release } from "../../release/release.ts";
 import { gitValuesOf } from "../../checkout/gitValues.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { whyClusterIsDegraded } from "./wholeCluster.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 import { NotMerged } from "../../run/awaitedMerge.ts";
 import { askForMerge } from "./askForMerge.ts";
 

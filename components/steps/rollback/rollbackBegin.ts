@@ -13,7 +13,7 @@ import {
   methodRefusal,
   rollbackState,
   currentRollbackMode,
-} from "../../run/rollbackState.ts";
+} from "../../run/state/rollbackProgress.ts";
 import { rendersRaft } from "../../server/renderedConfig.ts";
 import type { Observation, Step, StepContext } from "../../run/step.ts";
 import { removeCopyContainer } from "../../server/copyInPod.ts";

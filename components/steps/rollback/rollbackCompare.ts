@@ -24,7 +24,7 @@ import { comparisonFacts, judgeLiveServer } from "../comparisonVerdict.ts";
 import { takeInventoryFromPod } from "../inventorySteps.ts";
 import { writeNames } from "../namesFile.ts";
 import { concludeComparison } from "../../run/comparisonLine.ts";
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import { amount } from "../../text/text.ts";
 import { orWaitForToken } from "../waitForToken.ts";

@@ -12,7 +12,7 @@ import { addedServiceValues, replicasLayer } from "../../release/values/serviceV
 import { layerOf, layerPath } from "../../release/values/layers.ts";
 import { merged } from "../../release/values/mergeValues.ts";
 import { showValues } from "../../release/values/valuesToApply.ts";
-import { firstHasEveryWrite, rollbackState } from "../../run/rollbackState.ts";
+import { firstHasEveryWrite, rollbackState } from "../../run/state/rollbackProgress.ts";
 import type { Observation, Step, StepContext } from "../../run/step.ts";
 import { keepWaiting, until } from "../../run/until.ts";
 import { currentLeader } from "../../server/leader.ts";

@@ -4,7 +4,7 @@
 // step service-values are removed. This ends the rollback
 // in the mode one-node. The migration is back at the end of stage cutover, so what that stage paused
 // stays paused.
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import type { Observation, Step } from "../../run/step.ts";
 import {
   removeFollowers,

@@ -10,7 +10,7 @@ import { hasMigrationValues } from "../../release/values/originalValues.ts";
 import { labelActive } from "../../server/activeLabel.ts";
 import { rendersRaft } from "../../server/renderedConfig.ts";
 import { resumeWithoutRestart } from "../land/resuming.ts";
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";

@@ -5,7 +5,7 @@ import { hasOtherKey, testKeyAfterKeyHolders } from "../../server/unseal/provenK
 import { renewLogin } from "../../run/renewLogin.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
-import { OTHER_KEY, rollbackState } from "../../run/rollbackState.ts";
+import { OTHER_KEY, rollbackState } from "../../run/state/rollbackProgress.ts";
 import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step.ts";
 import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";

@@ -13,7 +13,7 @@ import {
   type JobRefusals,
 } from "../../jobs/jobResult.ts";
 import { removeJob, runJob, type NodeJob } from "../../jobs/nodeJob.ts";
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods.ts";
 import { asideName, VOLUME_FULL } from "../../run/setAside.ts";

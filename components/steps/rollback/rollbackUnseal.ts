@@ -2,14 +2,14 @@
 // Before: the old Helm values are applied, and the StatefulSet has one replica.
 // After: openbao-0 is unsealed on file storage, and has the same cluster id as before the migration. The
 // Service routes to it.
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step.ts";
 import { ensureUnsealed } from "../../server/unseal/unseal.ts";
 import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { writingIssuers } from "../issuer/writeIssuers.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { phaseOf } from "../../run/state/deriveState.ts";
 import { waitForServices } from "../../server/endpoints.ts";
 import { endBackOff } from "../../server/podControl.ts";
 

@@ -21,7 +21,7 @@ import { isEntryOf } from "../../cluster/journal.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl, docsPath } from "../../config/commands.ts";
 import { scale, stopServer } from "../../server/podControl.ts";
-import { rollbackState } from "../../run/rollbackState.ts";
+import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
 
 declare module "../../cluster/stepFacts.ts" {

@@ -1,4 +1,4 @@
-import { firstHasEveryWrite } from "../../run/rollbackState.ts";
+import { firstHasEveryWrite } from "../../run/state/rollbackProgress.ts";
 import type { Refusal, StepContext } from "../../run/step.ts";
 import { leaderAfterElection } from "../../server/leader.ts";
 import { podNames, readServerState } from "../../server/serverState.ts";

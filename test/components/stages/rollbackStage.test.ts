@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { CleanupStage } from "../../../components/stages/cleanupStage.ts";
 import { RollbackStage } from "../../../components/stages/rollbackStage.ts";
 import { exportAfter } from "../../../components/stages/stackOutputs.ts";
-import { stageName } from "../../../components/run/rollbackState.ts";
+import { stageName } from "../../../components/run/state/rollbackProgress.ts";
 import { stepsForConfig } from "../../../components/run/plan.ts";
 import { configOf } from "../../support/fixtures/gateFixture.ts";
 

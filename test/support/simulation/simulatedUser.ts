@@ -25,7 +25,7 @@ import { deliveryOf } from "../../../components/release/deliveryOf.ts";
 import { merged } from "../../../components/release/values/mergeValues.ts";
 import { AwaitedMerge } from "../../../components/run/awaitedMerge.ts";
 import { COMMAND_READS } from "../../../components/cli/commandContext.ts";
-import { rollbackAttemptTime, stageName } from "../../../components/run/rollbackState.ts";
+import { rollbackAttemptTime, stageName } from "../../../components/run/state/rollbackProgress.ts";
 import { Refused, type AnyContext, type Step } from "../../../components/run/step.ts";
 import { buildInput, parseInput, readStepInput } from "../../../components/run/stepInput.ts";
 import type { StepRecord } from "../../../components/run/stepRecord.ts";

@@ -7,7 +7,7 @@ import { valueOr } from "../../read/observed.ts";
 import { fail, judgeObserved, notApplicable, pass, type Check } from "../check.ts";
 import { setConfig } from "../../../config/commands.ts";
 import { askToSet } from "../../../config/remedy.ts";
-import { isDone, phaseOf } from "../../../run/phase.ts";
+import { isDone, phaseOf } from "../../../run/state/deriveState.ts";
 
 /** Checks that a backup exists outside the cluster's volumes, both before and after the migration. */
 export const outsideCopyChecks: readonly Check[] = [

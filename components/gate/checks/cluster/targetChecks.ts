@@ -8,7 +8,7 @@ import { isPastOldServer, hasLanded } from "../../derived/progress.ts";
 import { valueOr } from "../../read/observed.ts";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check.ts";
 import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget.ts";
-import { migratedRelease } from "../../../run/releaseJournal.ts";
+import { migratedRelease } from "../../../run/state/releaseJournal.ts";
 import { clean } from "../../../text/text.ts";
 
 const CHOOSE_CONTEXT: readonly RemedyPart[] = [

@@ -9,7 +9,7 @@ import {
   methodRefusal,
   rollbackState,
   type RollbackState,
-} from "../../../run/rollbackState.ts";
+} from "../../../run/state/rollbackProgress.ts";
 import {
   fail,
   notApplicable,

@@ -25,7 +25,7 @@ import { docsPath, kubectl, setConfig } from "../../../config/commands.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import { askToSet, type RemedyPart } from "../../../config/remedy.ts";
 import { applyValues, restartServer, runStage } from "../shared/remedyParts.ts";
-import { phaseOf } from "../../../run/phase.ts";
+import { phaseOf } from "../../../run/state/deriveState.ts";
 import { headlessService } from "../../../chart/objects.ts";
 import { keepRest, VALUES } from "../../../chart/values.ts";
 

@@ -1,6 +1,6 @@
 import { docsPath, kubectl, own, setConfig } from "../../../config/commands.ts";
 import { reaches } from "../../../config/configSchema.ts";
-import { ALREADY_MIGRATED } from "../../../run/rollbackState.ts";
+import { ALREADY_MIGRATED } from "../../../run/state/rollbackProgress.ts";
 import {
   fail,
   failIfAny,

@@ -21,7 +21,7 @@ import {
   hasLanded,
   hasLeftOldStore,
 } from "../../derived/progress.ts";
-import { rollbackState } from "../../../run/rollbackState.ts";
+import { rollbackState } from "../../../run/state/rollbackProgress.ts";
 import { hasRun, isSetAside } from "../../../run/setAside.ts";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
 import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes.ts";

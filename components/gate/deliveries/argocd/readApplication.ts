@@ -22,7 +22,7 @@ import { deliveryOf } from "../../../release/deliveryOf.ts";
 import type { ReleaseName } from "../../../release/release.ts";
 import type { ChartSource } from "../../../release/upgradeAdvice.ts";
 import { chartName } from "../../../release/values/wrapperChart.ts";
-import { readReleaseJournal } from "../../../run/releaseJournal.ts";
+import { readReleaseJournal } from "../../../run/state/releaseJournal.ts";
 import type { Obstacle } from "../../../run/step.ts";
 import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation.ts";
 

@@ -18,7 +18,7 @@ import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble.ts";
 import { tagOf } from "../../../openbao/imageTag.ts";
 import { known, valueOr, mapObserved, type Observed } from "../observed.ts";
 import type { VolumeSearch } from "../../../server/volumeStores.ts";
-import { phaseOf } from "../../../run/phase.ts";
+import { phaseOf } from "../../../run/state/deriveState.ts";
 import { isKnownToBeOlder } from "../../../text/version.ts";
 import { readVolumeStores } from "../storage/readVolumeStores.ts";
 import { storePlace } from "../storage/readDataVolume.ts";

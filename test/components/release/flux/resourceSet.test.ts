@@ -6,7 +6,7 @@ import { hasApplied } from "../../../../components/release/flux/resourceSet.ts";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord.ts";
 import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
 import { readRelease } from "../../../../components/release/releaseReader.ts";
-import { rollbackState } from "../../../../components/run/rollbackState.ts";
+import { rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { pause } from "../../../../components/steps/cutover/pause.ts";
 import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof.ts";
 import { resume } from "../../../../components/steps/land/resume.ts";

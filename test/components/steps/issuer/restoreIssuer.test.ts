@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { commandsOf, remedyOf } from "../../../../components/config/remedy.ts";
 import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient.ts";
-import { pendingIssuers } from "../../../../components/run/issuerRecord.ts";
+import { pendingIssuers } from "../../../../components/run/state/issuerRecord.ts";
 import type { AnyContext } from "../../../../components/run/step.ts";
 import { unseal } from "../../../../components/steps/cutover/unseal.ts";
 import { recordOldIssuers, recordRaftIssuers } from "../../../../components/steps/issuer/recordIssuers.ts";

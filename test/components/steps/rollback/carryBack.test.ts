@@ -1,6 +1,6 @@
 import type { V1Job } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
-import { otherModeRefusal } from "../../../../components/run/rollbackState.ts";
+import { otherModeRefusal } from "../../../../components/run/state/rollbackProgress.ts";
 import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap.ts";
 import { runPhases } from "../../../../components/steps/runStep.ts";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../../components/steps/runStep.ts";
 import type { AnyContext } from "../../../../components/run/step.ts";
-import { rollbackState } from "../../../../components/run/rollbackState.ts";
+import { rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { rollbackKey } from "../../../../components/steps/rollback/rollbackKey.ts";
 import { KEY_SECRET, StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { wantedReplicas } from "../../../../components/release/release.ts";
-import { rollbackState } from "../../../../components/run/rollbackState.ts";
+import { rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { rollbackOneNode } from "../../../../components/steps/rollback/rollbackOneNode.ts";
 import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter.ts";
 import { PODS, RELEASE, SCALE } from "../../../support/fixtures/stepContext.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap.ts";
-import { otherModeRefusal, rollbackState } from "../../../../components/run/rollbackState.ts";
+import { otherModeRefusal, rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { refuses, refusesToAct } from "../../../support/refuses.ts";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture.ts";
 import { JOBS } from "../../../support/fixtures/stepContext.ts";

@@ -9,7 +9,7 @@ import { landGit } from "../../../../../components/steps/land/landGit.ts";
 import { resume } from "../../../../../components/steps/land/resume.ts";
 import { compareLandedValues } from "../../../../../components/steps/land/landedValues.ts";
 import { readRelease } from "../../../../../components/release/releaseReader.ts";
-import { rollbackState } from "../../../../../components/run/rollbackState.ts";
+import { rollbackState } from "../../../../../components/run/state/rollbackProgress.ts";
 import { followGit } from "./followGit.ts";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
 import { StepFixture, RELEASE, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { readStatus } from "../../../components/cli/statusCommand.ts";
-import type { JournalEntry } from "../../../components/cluster/journal.ts";
-import { runGate } from "../../../components/gate/gate.ts";
-import { stepsForConfig } from "../../../components/run/plan.ts";
-import { withNamedRollbackMode } from "../../../components/run/rollbackState.ts";
-import { inputOfStep } from "../../../components/steps/inputOfStep.ts";
-import { configOf, raftFixture } from "../../support/fixtures/gateFixture.ts";
-import { withJournal } from "../../support/fixtures/movedStates.ts";
+import { readStatus } from "../../../../components/cli/statusCommand.ts";
+import type { JournalEntry } from "../../../../components/cluster/journal.ts";
+import { runGate } from "../../../../components/gate/gate.ts";
+import { stepsForConfig } from "../../../../components/run/plan.ts";
+import { withNamedRollbackMode } from "../../../../components/run/state/rollbackProgress.ts";
+import { inputOfStep } from "../../../../components/steps/inputOfStep.ts";
+import { configOf, raftFixture } from "../../../support/fixtures/gateFixture.ts";
+import { withJournal } from "../../../support/fixtures/movedStates.ts";
 
 type Row = readonly [step: string, beat: string, observed?: Record<string, unknown>];
 

@@ -2,8 +2,8 @@
 // holders or a hook can unseal the server while no run is active. Such an outage has no duration, because the
 // next journal entry may be days younger than its end.
 import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
-import { firstHasEveryWrite } from "../../run/rollbackState.ts";
-import { STOP_STEPS, UNSEAL_STEPS } from "../../run/phase.ts";
+import { firstHasEveryWrite } from "./rollbackProgress.ts";
+import { STOP_STEPS, UNSEAL_STEPS } from "./deriveState.ts";
 import { refusalIn } from "../../cluster/olderEntries.ts";
 import { FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
 

@@ -6,14 +6,14 @@ import {
   isOfMigration,
   lastDone,
   type JournalEntry,
-} from "../cluster/journal.ts";
-import type { MigrationConfig } from "../config/configSchema.ts";
-import { MIGRATION_METHODS, type MigrationMethod } from "../config/migrationMethod.ts";
-import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode.ts";
-import { docsPath, rollback } from "../config/commands.ts";
-import type { Obstacle } from "./step.ts";
-import { phaseOf } from "./phase.ts";
-import { isFollowerStep, isRollbackStep } from "../cluster/stepIds.ts";
+} from "../../cluster/journal.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { MIGRATION_METHODS, type MigrationMethod } from "../../config/migrationMethod.ts";
+import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode.ts";
+import { docsPath, rollback } from "../../config/commands.ts";
+import type { Obstacle } from "../step.ts";
+import { phaseOf } from "./deriveState.ts";
+import { isFollowerStep, isRollbackStep } from "../../cluster/stepIds.ts";
 
 /**
  * Whether a rollback that has begun can be cancelled.

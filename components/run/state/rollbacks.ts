@@ -9,8 +9,8 @@ import {
 } from "../../cluster/journal.ts";
 import type { Facts } from "../../cluster/stepFacts.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";
-import { currentRollbackMode } from "../../run/rollbackState.ts";
-import { phaseOf } from "../../run/phase.ts";
+import { currentRollbackMode } from "./rollbackProgress.ts";
+import { phaseOf } from "./deriveState.ts";
 
 export interface Rollback {
   readonly mode: RollbackMode;

@@ -1,14 +1,14 @@
 // Derives how far the migration has come. Commands, the gate, steps and the report all read this one answer.
 // The phase says nothing about health: gate/diagnosis finds out whether OpenBao is available.
-import { isEntryOf, isForward, type JournalEntry } from "../cluster/journal.ts";
-import type { PodView } from "../cluster/readWorkload.ts";
-import { STAGES, type Stage } from "../config/configSchema.ts";
-import { MIGRATION_METHODS, type MigrationMethod } from "../config/migrationMethod.ts";
-import { repeatsForMoreNodes } from "./growth.ts";
-import { isMigrated } from "./isMigrated.ts";
-import { planSteps } from "./plan.ts";
-import { refusalIn } from "../cluster/olderEntries.ts";
-import { lineOf } from "../cluster/stepIds.ts";
+import { isEntryOf, isForward, type JournalEntry } from "../../cluster/journal.ts";
+import type { PodView } from "../../cluster/readWorkload.ts";
+import { STAGES, type Stage } from "../../config/configSchema.ts";
+import { MIGRATION_METHODS, type MigrationMethod } from "../../config/migrationMethod.ts";
+import { repeatsForMoreNodes } from "../growth.ts";
+import { isMigrated } from "../isMigrated.ts";
+import { planSteps } from "../plan.ts";
+import { refusalIn } from "../../cluster/olderEntries.ts";
+import { lineOf } from "../../cluster/stepIds.ts";
 
 /**
  * The phases in their order.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
-import { phaseIn } from "../../../components/gate/derived/progress.ts";
-import { blocks } from "../../../components/gate/report.ts";
-import { configOf, NS, SECRET } from "../../support/fixtures/gateFixture.ts";
-import { scenarios, worldOf, type Scenario } from "../../support/fixtures/generatedWorld.ts";
-import { itInShares } from "../../support/propertyRuns.ts";
+import { phaseIn } from "../../../../components/gate/derived/progress.ts";
+import { blocks } from "../../../../components/gate/report.ts";
+import { configOf, NS, SECRET } from "../../../support/fixtures/gateFixture.ts";
+import { scenarios, worldOf, type Scenario } from "../../../support/fixtures/generatedWorld.ts";
+import { itInShares } from "../../../support/propertyRuns.ts";
 
 const FAULTS = ["sealed", "silent", "crashing", "empty", "no pods", "no token"] as const;
 

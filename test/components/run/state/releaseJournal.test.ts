@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
-import { discover } from "../../../components/cli/init/discover.ts";
-import { requireOperable } from "../../../components/cli/servers/unsealPlan.ts";
-import { readApplication } from "../../../components/gate/deliveries/argocd/readApplication.ts";
-import { readStatusFacts } from "../../../components/gate/read/readStatusFacts.ts";
-import { blocks, formatReport } from "../../../components/gate/report.ts";
-import { statusOf } from "../../../components/gate/status/status.ts";
-import { inventoryKey, storedInventoryKey } from "../../../components/openbao/inventory/inventoryStore.ts";
-import { PIN_KEY } from "../../../components/release/argocd/pinnedRelease.ts";
-import { pauseSecretPath, secretData } from "../../../components/release/pause/pauseSecret.ts";
-import { LAYERS } from "../../../components/release/values/layers.ts";
-import { readJournalOf, readReleaseJournal } from "../../../components/run/releaseJournal.ts";
-import { SETTINGS_NAME, storeSettings } from "../../../components/run/storedSettings.ts";
-import { Journal } from "../../../components/cluster/journal.ts";
-import type { StepContext } from "../../../components/run/step.ts";
-import { removeUnusedInventories } from "../../../components/steps/inventorySteps.ts";
+import { discover } from "../../../../components/cli/init/discover.ts";
+import { requireOperable } from "../../../../components/cli/servers/unsealPlan.ts";
+import { readApplication } from "../../../../components/gate/deliveries/argocd/readApplication.ts";
+import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts.ts";
+import { blocks, formatReport } from "../../../../components/gate/report.ts";
+import { statusOf } from "../../../../components/gate/status/status.ts";
+import { inventoryKey, storedInventoryKey } from "../../../../components/openbao/inventory/inventoryStore.ts";
+import { PIN_KEY } from "../../../../components/release/argocd/pinnedRelease.ts";
+import { pauseSecretPath, secretData } from "../../../../components/release/pause/pauseSecret.ts";
+import { LAYERS } from "../../../../components/release/values/layers.ts";
+import { readJournalOf, readReleaseJournal } from "../../../../components/run/state/releaseJournal.ts";
+import { SETTINGS_NAME, storeSettings } from "../../../../components/run/storedSettings.ts";
+import { Journal } from "../../../../components/cluster/journal.ts";
+import type { StepContext } from "../../../../components/run/step.ts";
+import { removeUnusedInventories } from "../../../../components/steps/inventorySteps.ts";
 import {
   configOf,
   LEASE,
@@ -22,10 +22,10 @@ import {
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture.ts";
-import { landedWith, UNTIL_STOP, withJournal, type Entries } from "../../support/fixtures/movedStates.ts";
-import { withJournalOf, withNeighbour } from "../../support/fixtures/neighbours.ts";
-import { rendered } from "../../support/fixtures/sickServers.ts";
+} from "../../../support/fixtures/gateFixture.ts";
+import { landedWith, UNTIL_STOP, withJournal, type Entries } from "../../../support/fixtures/movedStates.ts";
+import { withJournalOf, withNeighbour } from "../../../support/fixtures/neighbours.ts";
+import { rendered } from "../../../support/fixtures/sickServers.ts";
 
 const OWN = { namespace: "openbao", release: "openbao" };
 const LANDED = landedWith(3);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { findOutages } from "../../../../components/cli/report/outages.ts";
+import { findOutages } from "../../../../components/run/state/outages.ts";
 import type { EntryKind } from "../../../../components/cluster/journal.ts";
 
 type Row = readonly [second: number, run: string, step: string, kind: EntryKind, observed?: object];

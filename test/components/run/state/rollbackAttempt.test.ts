@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
-import type { JournalEntry } from "../../../components/cluster/journal.ts";
-import { rollbackAttemptTime } from "../../../components/run/rollbackState.ts";
-import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin.ts";
-import { runWithNext } from "../../../components/steps/runStep.ts";
-import { pausedOnRaft } from "../../support/fixtures/stepContext.ts";
-import { simulateTime } from "../../support/simulatedTime.ts";
+import type { JournalEntry } from "../../../../components/cluster/journal.ts";
+import { rollbackAttemptTime } from "../../../../components/run/state/rollbackProgress.ts";
+import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin.ts";
+import { runWithNext } from "../../../../components/steps/runStep.ts";
+import { pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import { simulateTime } from "../../../support/simulatedTime.ts";
 
 describe("the attempt time that makes Pulumi run a rollback's steps again", () => {
   simulateTime();

@@ -9,12 +9,12 @@ import {
   releaseOfUnnamed,
   type JournalEntry,
   type JournalRun,
-} from "../cluster/journal.ts";
-import type { KubeReader } from "../cluster/kubeClient.ts";
-import type { StepId } from "../cluster/stepFacts.ts";
-import { phaseOf } from "./phase.ts";
-import { readSettings, type StoredSettings } from "./storedSettings.ts";
-import { statefulSetsPath } from "../cluster/paths.ts";
+} from "../../cluster/journal.ts";
+import type { KubeReader } from "../../cluster/kubeClient.ts";
+import type { StepId } from "../../cluster/stepFacts.ts";
+import { phaseOf } from "./deriveState.ts";
+import { readSettings, type StoredSettings } from "../storedSettings.ts";
+import { statefulSetsPath } from "../../cluster/paths.ts";
 
 type Names = Readonly<Record<"namespace" | "release", string>>;
 

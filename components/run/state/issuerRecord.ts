@@ -1,7 +1,7 @@
 // What the journal knows about the issuer of identity tokens (openbao/issuer.ts). The issuer is no secret, because every
 // identity token shows it. The journal has it so that anybody can restore it after a run has died.
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
-import type { Issuers } from "../openbao/issuer.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { Issuers } from "../../openbao/issuer.ts";
 
 interface IssuerRecord {
   /** The issuers of the store that is about to be copied. An empty one has been removed since an earlier record. */
@@ -14,7 +14,7 @@ interface IssuerRecord {
   gapSeconds: number;
 }
 
-declare module "../cluster/stepFacts.ts" {
+declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
     /** Several steps write these entries, so they have no step file. */
     "issuer-record": { file: never; facts: IssuerRecord };
