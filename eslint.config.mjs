@@ -1,4 +1,5 @@
 import tseslint from "typescript-eslint";
+import { journalRules } from "./eslint.journal.mjs";
 import { stepInputRules } from "./eslint.stepInput.mjs";
 import { securityRules, WRITER_CAST } from "./eslint.security.mjs";
 
@@ -62,6 +63,7 @@ export default tseslint.config(
   { files: ["components/access/*.ts"], rules: { "no-restricted-syntax": "off" } },
   ...securityRules,
   stepInputRules,
+  journalRules,
   {
     files: ["components/steps/**/*.ts"],
     rules: {

@@ -1,11 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
 import { readConfig } from "./config.ts";
 import { reaches } from "./components/config/configSchema.ts";
-import { lastDone } from "./components/cluster/journal.ts";
 import { passGate } from "./components/gate/gate.ts";
 import { valueOr } from "./components/gate/read/observed.ts";
 import { planPartsOf } from "./components/gate/derived/planParts.ts";
-import { isDataMigrated } from "./components/gate/derived/progress.ts";
+import { isDataMigrated, migrationIn } from "./components/gate/derived/progress.ts";
 import { plannedServiceValues } from "./components/gate/derived/servicePlan.ts";
 import {
   dutiesOutput,
@@ -51,14 +50,14 @@ async function plan(checkCluster: CheckCluster) {
   for (const warning of gitWarnings) await pulumi.log.warn(warning);
   // The gate only reads the cluster. It reports all findings at once, before the first resource is declared.
   const gate = await checkCluster(configured);
-  const { config, state, kube, journal } = gate;
+  const { config, state, kube } = gate;
   // The gate gives backup.file its default, which depends on the cluster.
   const isDefaultFile = config.backup?.file !== readableConfig(configured).backup?.file;
   for (const warning of isDefaultFile ? ignoreSensitiveFiles([config]) : [])
     if (!gitWarnings.includes(warning)) await pulumi.log.warn(warning);
   const target = targetOf(gate);
   exportEarly({ target });
-  // `journal` contains the entries since the last rollback, and `history` all entries since the first run.
+  // The gate's state is that of the last attempt, while `history` has all entries since the first run.
   const history = await readJournalOf(kube, config);
   for (const warning of ignoreRecordedBackups(history)) await pulumi.log.warn(warning);
   if (config.rollback) {
@@ -72,12 +71,12 @@ async function plan(checkCluster: CheckCluster) {
   // The server config is only read from stage cutover on, because the check server-config lets the earlier
   // stages run with a config that cannot be converted to Raft.
   const liveConfig = reaches(config.stage, "cutover")
-    ? await readLiveConfig(kube, config, journal, storeFactsIn(state))
+    ? await readLiveConfig(kube, config, migrationIn(state), storeFactsIn(state))
     : undefined;
 
   const planParts = planPartsOf(state, config);
   const isDataOnRaft = isDataMigrated(state);
-  const wasSummaryShown = lastDone(journal, "ending") !== undefined;
+  const wasSummaryShown = migrationIn(state).step("ending").isDone;
 
   const stages = new StageChain(gate, history, planParts);
   stages.add("network", NetworkStage, {

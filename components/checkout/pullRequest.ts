@@ -3,8 +3,8 @@ import { deliveryOf } from "../release/deliveryOf.ts";
 import { amount } from "../text/text.ts";
 import { describeSharing, type SharedFile } from "./sharedFiles.ts";
 import type { ReleaseName } from "../release/release.ts";
-import { lastDone, type JournalEntry } from "../cluster/journal.ts";
 import { markdownCode, markdownText } from "../text/markdown.ts";
+import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /** The input for the text of the pull request. */
 export interface PullRequest {
@@ -20,7 +20,7 @@ export interface PullRequest {
   /** The changed files that other clusters read too. @default none */
   readonly shared?: readonly SharedFile[] | "unknown";
   /** The journal of the migration. It contains no secrets. */
-  readonly journal: readonly JournalEntry[];
+  readonly journal: StepRecords;
 }
 
 /**
@@ -73,13 +73,13 @@ function otherReadersSection(shared: readonly SharedFile[] | "unknown"): string[
 }
 
 /** Summarises the main checks. It takes only numbers from the journal, whose texts may name a secret. */
-function verifiedSection(journal: readonly JournalEntry[]): string[] {
-  const entries = lastDone(journal, "carry")?.observed.entries;
-  const restarted = lastDone(journal, "restart-nodes")?.observed.restarted;
+function verifiedSection(migration: StepRecords): string[] {
+  const entries = migration.step("carry").result?.observed.entries;
+  const restarted = migration.step("restart-nodes").result?.observed.restarted;
   const results = [
     typeof entries === "number" &&
       `All ${entries.toLocaleString("en")} storage entries were copied to Raft, and compared with the originals.`,
-    lastDone(journal, "failover-drill")?.observed.to !== undefined &&
+    migration.step("failover-drill").result?.observed.to !== undefined &&
       "Another server took over when the leader stepped down.",
     typeof restarted === "number" &&
       restarted > 0 &&

@@ -11,7 +11,7 @@ import { rehearsalAdvice } from "./rehearsalAdvice.ts";
 import { stackConfig, stackName } from "./stackFile.ts";
 import { paintFor, parseArguments, print, type Command } from "./terminal.ts";
 import { readUpgradeTask } from "../gate/status/upgradeTask.ts";
-import { hasLanded, phaseIn } from "../gate/derived/progress.ts";
+import { hasLanded, migrationIn } from "../gate/derived/progress.ts";
 import { UnprovenTarget } from "../access/provenTarget.ts";
 import { docsPath, own } from "../config/commands.ts";
 import { remedyOf } from "../config/remedy.ts";
@@ -113,7 +113,7 @@ export async function readStatus(
   const hasEnded = (holder: string): boolean =>
     isDeadLocalProcess(holder) || (afterUpdate && holder.startsWith(`${machine}/`));
   const { facts, config, findUnsealers } = await readStatusFacts(configured, live, hasEnded);
-  const showsDuties = afterUpdate && phaseIn(facts).name === "landed";
+  const showsDuties = afterUpdate && migrationIn(facts).phase.name === "landed";
   const known = { ...facts, ...(showsDuties && { unsealers: await findUnsealers() }) };
   const limited = { groupTimeoutMs: statusTimeoutMs(config), ...live };
   const upgrade = hasLanded(facts) ? await readUpgradeTask(config, limited, facts) : undefined;

@@ -4,7 +4,7 @@ import type { KubeObject } from "./kubeObject.ts";
 import type { Facts, StepId } from "./stepFacts.ts";
 import { OUR_LABELS } from "./fieldOwners.ts";
 import { configMapsPath } from "./paths.ts";
-import { releaseOfOlder } from "./olderEntries.ts";
+import { releaseOfOlder, withTodaysFields } from "./olderEntries.ts";
 import { FOLLOWER_STEPS, isRollbackStep } from "./stepIds.ts";
 
 /**
@@ -231,14 +231,6 @@ export class Journal {
       ? { ...run, entries: entriesOf(this.release, run.entries) }
       : run;
   }
-
-  /**
-   * Returns the newest entry that records a step as finished ("done") in the current migration attempt, or
-   * undefined.
-   */
-  async done<S extends string>(step: KnownStepId<S>): Promise<JournalEntry<S> | undefined> {
-    return lastDone<S>(await this.entries(), step);
-  }
 }
 
 type Filter<S extends string> = (entry: JournalEntry) => entry is JournalEntry & JournalEntry<S>;
@@ -275,19 +267,6 @@ export function releaseOfUnnamed(entries: readonly JournalEntry[]): string | und
     releaseOfOlder(currentEntries(unnamed)) ??
     entries.find((entry) => entry.release !== undefined && isOfMigration(entry))?.release
   );
-}
-
-/** The "done" entries of all steps. */
-export function allDone(entries: readonly JournalEntry[]): JournalEntry[] {
-  return entries.filter(({ beat }) => beat === "done");
-}
-
-/** The newest "done" entry of a step. */
-export function lastDone<S extends string>(
-  entries: readonly JournalEntry[],
-  step: KnownStepId<S>,
-): JournalEntry<S> | undefined {
-  return entries.findLast(isEntryOf<S>(step, "done"));
 }
 
 /**
@@ -361,7 +340,7 @@ function truncate(text: string): string {
 function parseEntry(text: string): JournalEntry[] {
   try {
     const entry = JSON.parse(text) as JournalEntry;
-    return typeof entry.step === "string" && typeof entry.time === "string" ? [entry] : [];
+    return typeof entry.step === "string" && typeof entry.time === "string" ? [withTodaysFields(entry)] : [];
   } catch {
     return [];
   }

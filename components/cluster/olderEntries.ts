@@ -8,25 +8,23 @@ interface StoredEntry {
   readonly observed: object;
 }
 
-/** Returns the fields of a refusal, whichever release has written it. Any other entry has none. */
-export function refusalIn({ beat, observed }: StoredEntry): EveryStep {
-  if (beat !== "refused") return {};
-  const { hazard, why = "" }: EveryStep = observed;
-  if (hazard !== undefined) return observed;
+/** Matches a difference in a refusal of stage land, such as "Service openbao spec.type (different, by x)". */
+const DRIFT = /(?<object>\w+ [\w.-]+) (?<field>\S+) \((?<how>\w+)/g;
+
+/** Returns an entry with the fields that today's release would have written. */
+export function withTodaysFields<Entry extends StoredEntry>(entry: Entry): Entry {
+  if (entry.beat !== "refused") return entry;
+  const { hazard, why = "" }: EveryStep = entry.observed;
+  if (hazard !== undefined) return entry;
   const codes = [...why.matchAll(/\[([FI]\d+)\]/g)].map(([, code]) => code);
-  return {
+  const derived: EveryStep = {
     hazard: codes.find((code) => code !== "F53") ?? codes[0],
     restartedOnRaft: why.includes("serves from Raft again"),
     podsChanged: why.includes("changed since step resume"),
     chartChanged: why.includes("before step resume"),
+    reported: [...why.matchAll(DRIFT)].map(({ groups }) => ({ ...groups }) as ReportedDrift),
   };
-}
-
-/** Returns true if this refusal has shown the difference to the user. */
-export function hasReported({ observed }: StoredEntry, { object, field, how }: ReportedDrift): boolean {
-  const { hazard, why = "", reported = [] }: EveryStep = observed;
-  if (hazard === undefined) return why.includes(`${object} ${field} (${how}`);
-  return reported.some((one) => one.object === object && one.field === field && one.how === how);
+  return { ...entry, observed: { ...derived, ...entry.observed } };
 }
 
 /** Older entries do not name their StatefulSet. This takes its name from a recorded Raft address, such as bao-0.bao-internal. */

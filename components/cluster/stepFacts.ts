@@ -38,7 +38,7 @@ export interface EveryStep {
   note?: string;
   /** The message of a refusal or a failure. It is for people, and no decision reads it. */
   why?: string;
-  /** The code of a refusal. Read it, and the next four fields, through olderEntries.ts. */
+  /** The code of a refusal. */
   hazard?: string;
   /** True if a rollback could not copy the data back, and the server is available on Raft again. */
   restartedOnRaft?: boolean;

@@ -7,7 +7,7 @@ import { checks as allChecks } from "./checks/checks.ts";
 import { diagnose } from "./diagnosis/diagnosis.ts";
 import { refusalText } from "./diagnosis/refusedSource.ts";
 import { isOnlyFinding, isRefused } from "./diagnosis/stopsRun.ts";
-import { isDown, observedStage, isDone, endsOutage } from "./derived/progress.ts";
+import { isDown, observedStage, endsOutage } from "./derived/progress.ts";
 import { otherFilesAhead } from "./approval/otherFilesAhead.ts";
 import { differencesAhead } from "./approval/raftDifferences.ts";
 import type { GateReport } from "./report.ts";
@@ -18,6 +18,7 @@ import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers.ts";
 import { clean } from "../text/text.ts";
 import { isGuessed, UNREADABLE_WAIVER } from "../config/readableConfig.ts";
 import { setConfig } from "../config/commands.ts";
+import { isDone } from "../run/state/migrationState.ts";
 
 /** The result of the gate (the checks before each run): the cluster state that it read, and its report. */
 export interface Gate {

@@ -23,12 +23,11 @@ import { targetLine } from "./status/statusText.ts";
 import { readNamespaceUid } from "../access/provenTarget.ts";
 
 /**
- * The result of the preflight gate when nothing blocks the run. The cluster was reachable, so the client and
- * the journal are always present.
+ * The result of the preflight gate when nothing blocks the run. The cluster was reachable, so the client is
+ * always present.
  */
 export interface PassedGate extends Gate {
   readonly kube: KubeReader;
-  readonly journal: readonly JournalEntry[];
 }
 
 /**
@@ -62,7 +61,7 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   // The checks tolerate an expired waiver that has done its job, but no step may act on it. A run that is urgent keeps it.
   const isUrgent = config.rollback !== false || endsOutage(state, config);
   const waivers = config.waivers.filter((waiver) => isUrgent || !hasExpired(waiver, state.takenAt));
-  return { ...gate, config: { ...config, namespaceUid, waivers }, kube, journal: valueOr(state.journal, []) };
+  return { ...gate, config: { ...config, namespaceUid, waivers }, kube };
 }
 
 /** Returns true if the server is unhealthy, or if a check could not read the data that it needs. */

@@ -114,7 +114,7 @@ report_if_any() {
   [ "$(wc -l)" -eq 0 ] || printf '"%s",' "$1"
 }
 
-# Prints the kinds of copies that are left, as run/remainingCopies.ts names them.
+# Prints the kinds of copies that are left, as run/state/remainingCopies.ts names them.
 report_left() {
   cd "$DATA"
   { [ "$kept" -eq 0 ] || echo; list_own_entries | grep -avxF core/_migration; } | report_if_any changed-entries

@@ -4,16 +4,15 @@
 import { hasOurLabels } from "../cluster/fieldOwners.ts";
 import type { V1Job } from "@kubernetes/client-node";
 import { nameOf } from "../cluster/fields.ts";
-import { isEntryOf } from "../cluster/journal.ts";
 import { removeIfExists } from "../cluster/kubeClient.ts";
 import type { KubeObject } from "../cluster/kubeObject.ts";
 import { LeaseHeld } from "../cluster/lease.ts";
 import { kubectl } from "../config/commands.ts";
-import { phaseOf } from "../run/state/deriveState.ts";
 import type { StepContext } from "../run/step.ts";
 import { removeIfFinished } from "./finishedJobs.ts";
 import { keepFailedJobLog, readJobLog } from "./jobLog.ts";
 import { hasCondition, hasEnded } from "./nodeJob.ts";
+import { readState } from "../run/state/readState.ts";
 
 type Job = V1Job & KubeObject;
 
@@ -35,11 +34,11 @@ export async function removeLeftJobs(ctx: StepContext, isRunOver: boolean): Prom
 }
 
 async function removeAll(ctx: StepContext, isRunOver: boolean): Promise<void> {
-  const entries = await ctx.journal.entries();
-  const isOutage = phaseOf(entries).outage !== undefined;
+  const migration = await readState(ctx);
+  const isOutage = migration.outage !== undefined;
   if (isOutage && !isRunOver) return;
   // Until that step is done, a user's Job is the only record that it has run. Its log is not ours to print, either.
-  const isReseeding = entries.findLast(isEntryOf("reseed-jobs", "act", "done", "found"))?.beat === "act";
+  const isReseeding = migration.step("reseed-jobs").isUnfinished;
   const jobs = `/apis/batch/v1/namespaces/${ctx.input.namespace}/jobs`;
 
   async function remove(job: Job): Promise<void> {

@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /** OpenBao's default size limit for one Raft entry, in bytes. */
 export const DEFAULT_MAX_ENTRY_BYTES = 1_048_576;
@@ -36,8 +36,8 @@ const MEASURING_STEPS = ["file-copy", "key-proof-cutover"] as const;
  * Returns the size in bytes of the largest file in the file storage, according to the journal. Returns 0 if
  * no step has measured it yet.
  */
-export function largestFile(journal: readonly JournalEntry[]): number {
-  const measurements = journal.filter(isEntryOf(MEASURING_STEPS, "done"));
+export function largestFile(migration: StepRecords): number {
+  const measurements = migration.step(MEASURING_STEPS).results;
   return Math.max(0, ...measurements.map(({ observed }) => Number(observed.largest ?? 0)));
 }
 

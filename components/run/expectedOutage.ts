@@ -1,5 +1,5 @@
-import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal.ts";
 import type { HookDelay } from "../cluster/postStartHook.ts";
+import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /** The seconds that Kubernetes needs to remove the old pod, start the containers of the new one, and route the Service to it. */
 const KUBERNETES_SECONDS = 3;
@@ -24,14 +24,14 @@ export interface MeasuredStore {
 }
 
 /** Returns what the journal knows about the file storage, or undefined before stage backup has counted its entries. */
-export function measuredStore(journal: readonly JournalEntry[]): MeasuredStore | undefined {
-  const entries = lastDone(journal, "file-copy")?.observed.entries;
+export function measuredStore(migration: StepRecords): MeasuredStore | undefined {
+  const entries = migration.step("file-copy").result?.observed.entries;
   if (entries === undefined || !(entries > 0)) return undefined;
   const {
     copyMs,
     diskMs = 0,
     startCpuMs = 0,
-  } = journal.findLast(isEntryOf(["trial", "trial-cutover"], "done"))?.observed ?? {};
+  } = migration.step(["trial", "trial-cutover"]).result?.observed ?? {};
   return copyMs === undefined ? { entries } : { entries, times: { copyMs, diskMs, startCpuMs } };
 }
 
@@ -74,11 +74,11 @@ const ROLLBACK_WORK = 2;
  * the cutover's trial stand in. Returns undefined if neither has measured any.
  */
 export function expectedRollbackSeconds(
-  journal: readonly JournalEntry[],
+  migration: StepRecords,
   { hook = 0, init = 0, distance = 0 }: OutageDelays,
-  extractMs = lastDone(journal, "rollback-trial")?.observed.extractMs,
+  extractMs = migration.step("rollback-trial").result?.observed.extractMs,
 ): number | undefined {
-  const { copyMs, diskMs = 0, startCpuMs = 0 } = measuredStore(journal)?.times ?? {};
+  const { copyMs, diskMs = 0, startCpuMs = 0 } = measuredStore(migration)?.times ?? {};
   const workMs = extractMs === undefined ? copyMs : ROLLBACK_WORK * extractMs;
   if (workMs === undefined) return undefined;
   const delays = (hook === "unknown" ? 0 : hook) + init + distance;

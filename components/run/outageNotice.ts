@@ -2,15 +2,15 @@
 // After Ctrl-C, Pulumi's command plugin kills the step without a signal that it could handle, and Pulumi prints what the
 // step had logged until then. So the notice is logged when the outage begins, and withdrawn when it ends.
 import { at } from "../cluster/fields.ts";
-import { isEntryOf } from "../cluster/journal.ts";
 import { docsPath, own, kubectl } from "../config/commands.ts";
 import type { StepContext } from "./step.ts";
 import type { EveryStep } from "../cluster/stepFacts.ts";
 import type { Remedy } from "../config/remedy.ts";
 import { linkWatch } from "../cluster/link/linkWatch.ts";
-import { phaseOf, STOP_STEPS, UNSEAL_STEPS } from "./state/deriveState.ts";
+import { STOP_STEPS, UNSEAL_STEPS } from "./state/deriveState.ts";
 import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
 import { isRollbackStep } from "../cluster/stepIds.ts";
+import { readState } from "./state/readState.ts";
 
 export const OUTAGE_BEGINS = "OpenBao is DOWN until this run has started and unsealed it again.";
 export const RESTART_BEGINS = "OpenBao is DOWN until its pod has restarted on Raft and is unsealed.";
@@ -73,14 +73,15 @@ export function announceOutage(ctx: StepContext, driver: OutageDriver = "run"): 
 export async function repeatOutageNotice(ctx: StepContext): Promise<void> {
   // After a failed cutover, even the first steps of a rollback run during an outage.
   if (isRollbackStep(ctx.input.step) && linkWatch()?.isOutage === false)
-    if (phaseOf(await ctx.journal.entries()).outage !== undefined) outlastLostConnection();
+    if ((await readState(ctx)).outage !== undefined) outlastLostConnection();
   if (ctx.input.withNext === true || !DURING_OUTAGE.includes(ctx.input.step)) return;
-  const entries = await ctx.journal.entries();
-  const last = entries.findLast(isEntryOf([...STOP_STEPS, ...UNSEAL_STEPS], "done", "found"));
+  const migration = await readState(ctx);
+  const last = migration.step([...STOP_STEPS, ...UNSEAL_STEPS]).outcome;
   // After a rollback by hand, step rollback-stop finds the server running on file storage, and does not stop it.
-  if (last?.step === "rollback-stop" && last.beat === "found" && at(last.observed, "replicas") !== 0) return;
+  const isFound = last?.step === "rollback-stop" && last !== migration.step("rollback-stop").result;
+  if (isFound && at(last.observed, "replicas") !== 0) return;
   if (!STOP_STEPS.some((step) => step === last?.step)) return;
-  if (last?.step !== "stop" || phaseOf(entries).copiesInPod !== true) return announceOutage(ctx);
+  if (last?.step !== "stop" || migration.copiesInPod !== true) return announceOutage(ctx);
   // The outage may have ended long before this run records it.
   const status = await sealStatusIfUp(ctx.bao(`${ctx.input.release}-0`));
   if (status?.sealed !== false) announceOutage(ctx, "cluster");

@@ -11,7 +11,8 @@ import { readSmallFile } from "../local/textFile.ts";
 import type { MigrationConfig } from "../config/configSchema.ts";
 import { PASSPHRASE_FILE_VARIABLE } from "../config/savedPassphrase.ts";
 import { fileHasCredential } from "../openbao/config/literalCredentials.ts";
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import type { JournalEntry } from "../cluster/journal.ts";
+import { recordsOf } from "../cluster/stepRecords.ts";
 
 const FOLDERS = [".pulumi", ".pulumi-plans", ".pulumi-logs", ".pulumi-passphrases"];
 /** Matches backups that no config names, such as those that an earlier release's `snapshot` command saved. */
@@ -43,8 +44,7 @@ export function ignoreSensitiveFiles(configs: readonly MigrationConfig[]): strin
  * @returns warnings for the user
  */
 export function ignoreRecordedBackups(history: readonly JournalEntry[]): string[] {
-  const files = history
-    .filter(isEntryOf(["backup-file", "snapshot-drill", "snapshot-command"], "done"))
+  const files = recordsOf(history).step(["backup-file", "snapshot-drill", "snapshot-command"]).results
     .flatMap(({ observed }) => observed.file ?? []);
   return [...new Set(files)].filter((file) => existsSync(file)).flatMap(ignoreOutput);
 }

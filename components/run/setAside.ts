@@ -1,4 +1,4 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /**
  * The message and hazard code for a full volume, as reported by rollbackAside.sh and wipeFresh.sh. Both move
@@ -22,8 +22,8 @@ export const SERVER_RUNS: [text: string, hazard: string] = [
  * Returns the name of the folder below rolled-back/ into which a rollback moves the Raft files on each
  * volume. Each rollback has its own folder, and an interrupted rollback continues with the same folder.
  */
-export function asideName(entries: readonly JournalEntry[]): string {
-  const begun = entries.findLast(isEntryOf("rollback-begin", "act"));
+export function asideName(migration: StepRecords): string {
+  const begun = migration.step("rollback-begin").starts.at(-1);
   return timeName(begun?.time ?? new Date().toISOString());
 }
 
@@ -36,19 +36,18 @@ export function timeName(time: string): string {
  * Returns true if the follower with this ordinal has run during this migration. Its PersistentVolumeClaim
  * then contains data of the live Raft cluster.
  */
-export function hasRun(entries: readonly JournalEntry[], ordinal: number): boolean {
-  // A journal entry "found" (the work was already done) means that somebody had started the follower before
-  // the step ran.
-  return entries.some(isEntryOf(`follower-${ordinal}`, "act", "found"));
+export function hasRun(records: StepRecords, ordinal: number): boolean {
+  // If the step found its work done, somebody had started the follower before the step ran.
+  const { hasStarted, isFound } = records.step(`follower-${ordinal}`);
+  return hasStarted || isFound;
 }
 
 /**
  * Returns true if a rollback has moved the Raft files on this PersistentVolumeClaim aside, and no follower
  * has run on it since. A follower can then start on it as on an empty volume (I33).
  */
-export function isSetAside(entries: readonly JournalEntry[], ordinal: number, claimUid: string): boolean {
-  const isDone = isEntryOf(`rollback-set-aside-${ordinal}`, "done");
-  const aside = entries.findLastIndex((entry) => isDone(entry) && entry.observed.claimUid === claimUid);
-  if (aside < 0 || claimUid === "") return false;
-  return !hasRun(entries.slice(aside), ordinal);
+export function isSetAside(records: StepRecords, ordinal: number, claimUid: string): boolean {
+  const { results } = records.step(`rollback-set-aside-${ordinal}`);
+  const aside = results.findLast(({ observed }) => observed.claimUid === claimUid);
+  return aside !== undefined && claimUid !== "" && !hasRun(records.after(aside), ordinal);
 }

@@ -1,7 +1,7 @@
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 import type { AffectedMounts } from "../openbao/differences/differences.ts";
 import { losesKeyOfBadRequest } from "../openbao/config/cacheSetting.ts";
 import { largestFile } from "./entrySize.ts";
+import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /** The facts about the content of the old store on which the Raft config depends. */
 export interface StoreFacts {
@@ -15,23 +15,23 @@ export interface StoreFacts {
   readonly keepsStore?: boolean;
 }
 
-function lastInventory(journal: readonly JournalEntry[]) {
-  return journal.findLast(isEntryOf(["inventory-backup", "inventory-cutover"], "done"))?.observed;
+function lastInventory(migration: StepRecords) {
+  return migration.step(["inventory-backup", "inventory-cutover"]).result?.observed;
 }
 
 /** Returns what the last inventory of the old server has recorded. Releases up to 1.2.0 recorded nothing. */
-export function recordedMounts(journal: readonly JournalEntry[]): AffectedMounts | undefined {
-  return lastInventory(journal)?.affected;
+export function recordedMounts(migration: StepRecords): AffectedMounts | undefined {
+  return lastInventory(migration)?.affected;
 }
 
 /** `affected` and `version` are what the old server has just reported, if it was asked. */
 export function storeFacts(
-  journal: readonly JournalEntry[],
-  affected = recordedMounts(journal),
-  version = lastInventory(journal)?.version,
+  migration: StepRecords,
+  affected = recordedMounts(migration),
+  version = lastInventory(migration)?.version,
 ): StoreFacts {
   return {
-    largestFile: largestFile(journal),
+    largestFile: largestFile(migration),
     risksTransitKeys: affected?.["transit-cache"] !== undefined || losesKeyOfBadRequest(version),
   };
 }

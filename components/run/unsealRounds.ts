@@ -1,10 +1,11 @@
 // The rounds in which key holders unseal a server during a migration. The briefing counts them, the requests to the key
 // holders are numbered by them, and step restart-nodes restarts the nodes that they name.
-import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal.ts";
 import type { Facts } from "../cluster/stepFacts.ts";
 import type { Stage } from "../config/configSchema.ts";
 import type { MigrationMethod } from "../config/migrationMethod.ts";
-import { isFollowerStep } from "../cluster/stepIds.ts";
+import type { MigrationState } from "./state/migrationState.ts";
+import { recordsBeforeGrowth } from "./state/growth.ts";
+import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /** The settings that determine the rounds. */
 export interface RoundSettings {
@@ -33,9 +34,8 @@ const OUTAGE = "OpenBao is unavailable until it is unsealed";
 /**
  * Returns the planned rounds in their order, including those that are over. If `replicas` was raised after stage
  * replicas, only the rounds from then on are returned, so that their numbers begin at 1.
- * @param journal the entries of the current migration attempt
  */
-export function plannedRounds(settings: RoundSettings, journal: readonly JournalEntry[]): UnsealRound[] {
+export function plannedRounds(settings: RoundSettings, migration: MigrationState): UnsealRound[] {
   const { release, replicas, method, hasSnapshotDrill } = settings;
   const first = `${release}-0`;
   const rounds: UnsealRound[] = [];
@@ -52,8 +52,8 @@ export function plannedRounds(settings: RoundSettings, journal: readonly Journal
     add("backup", "trial", 2, "the trial's test server is restarted, to prove that the copy opens again");
   }
   if (!method.keepsStore) add("cutover", "unseal-0", first, `${first} starts on Raft. ${OUTAGE}`);
-  const before = entriesBeforeGrowth(journal, replicas);
-  const nodes = lastDone(before, "apply-replicas")?.observed.peers?.length ?? 1;
+  const before = recordsBeforeGrowth(migration, replicas);
+  const nodes = before.step("apply-replicas").result?.observed.peers?.length ?? 1;
   for (let ordinal = nodes; ordinal < replicas; ordinal++) {
     const pod = `${release}-${ordinal}`;
     add(
@@ -63,7 +63,7 @@ export function plannedRounds(settings: RoundSettings, journal: readonly Journal
       `${pod} joins the cluster as node ${ordinal + 1} of ${replicas}`,
     );
   }
-  for (const pod of plannedRestarts(settings, journal))
+  for (const pod of plannedRestarts(settings, migration))
     add("verify", "restart-nodes", pod, restartPurpose(pod, replicas));
   if (hasSnapshotDrill === true)
     add(
@@ -82,21 +82,21 @@ export function restartPurpose(pod: string, replicas: number): string {
 }
 
 /** Returns the planned rounds whose steps have not finished yet. */
-export function remainingRounds(settings: RoundSettings, journal: readonly JournalEntry[]): UnsealRound[] {
-  return plannedRounds(settings, journal).filter(({ step }) => !isOver(step, journal, settings.replicas));
+export function remainingRounds(settings: RoundSettings, migration: MigrationState): UnsealRound[] {
+  return plannedRounds(settings, migration).filter(({ step }) => !isOver(step, migration, settings.replicas));
 }
 
 /**
  * Returns the pods that stage verify restarts if key holders unseal. Each restart
  * costs a round, so the restarts that repeat what other steps prove are left out (see `WHY_NOT_RESTARTED`).
  */
-export function plannedRestarts(settings: RoundSettings, journal: readonly JournalEntry[]): string[] {
+export function plannedRestarts(settings: RoundSettings, migration: MigrationState): string[] {
   const { release, replicas, method, hasSnapshotDrill } = settings;
   // Without a trial migration, nothing else tests a second start. With one node, nothing tests a second server.
   if (!method.fromFileStorage || replicas === 1)
     return Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
   // A cluster that grows from one node has had its drill, and the first server's config may now name the new nodes.
-  const hasGrown = lastDone(entriesBeforeGrowth(journal, replicas), "restart-nodes") !== undefined;
+  const hasGrown = recordsBeforeGrowth(migration, replicas).step("restart-nodes").isDone;
   // A round that no snapshot drill needs goes to the only node whose Raft store was not written by Raft itself.
   return hasSnapshotDrill === true && !hasGrown ? [] : [`${release}-0`];
 }
@@ -110,19 +110,8 @@ export function hasGrownSinceRestart(done: Facts<"restart-nodes"> | undefined, r
   return replicas > 1 && (done?.nodes ?? done?.restarted) === 1;
 }
 
-function isOver(step: string, journal: readonly JournalEntry[], replicas: number): boolean {
-  if (step === "restart-nodes" && hasGrownSinceRestart(lastDone(journal, step)?.observed, replicas))
+function isOver(step: string, migration: StepRecords, replicas: number): boolean {
+  if (step === "restart-nodes" && hasGrownSinceRestart(migration.step(step).result?.observed, replicas))
     return false;
-  return journal.some(isEntryOf(step, "done", "found"));
-}
-
-/** Returns the entries that were written before `replicas` was raised. There are none if it was never raised. */
-function entriesBeforeGrowth(journal: readonly JournalEntry[], replicas: number): readonly JournalEntry[] {
-  const smaller = journal.findLastIndex(
-    (entry) =>
-      isEntryOf("apply-replicas", "done")(entry) && (entry.observed.peers?.length ?? replicas) < replicas,
-  );
-  if (smaller < 0) return [];
-  const growth = journal.findIndex(({ step }, at) => at > smaller && isFollowerStep(step));
-  return growth < 0 ? journal : journal.slice(0, growth);
+  return migration.step(step).hasPassed;
 }

@@ -4,10 +4,10 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import { isDeadLocalProcess } from "../cluster/lease.ts";
 import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
-import { phaseOf } from "./state/deriveState.ts";
 import { isPassedStep, followsStop } from "./plan.ts";
 import { Refused, type StepContext } from "./step.ts";
 import { withAbortableWaits } from "./waitGuard.ts";
+import { readState } from "./state/readState.ts";
 
 /**
  * The environment variable with the path of a file that names the command's process. The command removes the file
@@ -37,10 +37,9 @@ function isUnwatched(): boolean {
 }
 
 async function isInOutage(ctx: StepContext): Promise<boolean> {
-  const entries = await ctx.journal.entries();
-  if (phaseOf(entries).outage === undefined) return false;
+  if ((await readState(ctx)).outage === undefined) return false;
   const status = await sealStatusIfUp(ctx.bao(`${ctx.input.release}-0`)).catch(() => undefined);
-  return phaseOf(entries, { stores: status === undefined ? [] : [status] }).outage !== undefined;
+  return (await readState(ctx, { stores: status === undefined ? [] : [status] })).outage !== undefined;
 }
 
 function refusal(consequence: string): Refused {

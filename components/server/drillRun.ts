@@ -2,7 +2,6 @@
 // (jobs/drill.sh) starts an isolated test server several times. Start N uses the config start-N.hcl, and logs
 // "@start N". At start 1 the server is empty and receives the snapshot. At start 2 it is unsealed with the
 // user's seal. Start 3 happens only if another image is tested.
-import { isEntryOf } from "../cluster/journal.ts";
 import { drillJob } from "../jobs/stepJobs.ts";
 import { drillConfigs } from "../openbao/config/loopbackConfig.ts";
 import { unsealMethodOf } from "../openbao/keys/unsealMethod.ts";
@@ -25,6 +24,7 @@ import {
 } from "./testServer.ts";
 import { keyPlace, addRightKey } from "../openbao/keys/keySource.ts";
 import { findPod } from "./serverPods.ts";
+import { readState } from "../run/state/readState.ts";
 
 /** How long to wait for a restore to take effect after the server has responded to it with an error. */
 const RESTORE_GRACE_SECONDS = 30;
@@ -61,7 +61,7 @@ export async function runDrill<T>(
 ): Promise<T> {
   // Once step harden-shares has replaced the stored key, key holders have the key shares, even if the config
   // still names the earlier unseal method.
-  const hasKeyHolders = (await step.journal.entries()).some(isEntryOf("harden-shares", "done"));
+  const hasKeyHolders = (await readState(step)).step("harden-shares").isDone;
   const ctx: StepContext<"trial"> = hasKeyHolders
     ? { ...step, input: { ...step.input, unseal: "people" } }
     : step;

@@ -1,5 +1,4 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { isEntryOf } from "../cluster/journal.ts";
 import { ClaimLost, type InitClaim, readClaim } from "../openbao/initClaim.ts";
 import { InitHeld, type InitPlace } from "../openbao/initOnce.ts";
 import { SinkTaken } from "../openbao/keys/keySecretWriter.ts";
@@ -19,6 +18,7 @@ import { withoutLeaseCheck } from "../access/uncheckedWriter.ts";
 import { addRightKey } from "../openbao/keys/keySource.ts";
 import { scale, stopServer } from "./podControl.ts";
 import type { InputField } from "../run/stepInput.ts";
+import { resultOf, readState } from "../run/state/readState.ts";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /**
@@ -55,9 +55,9 @@ export async function observeEmptyStore(ctx: StepContext): Promise<Observation<I
       `the StatefulSet has ${replicas} replicas, expected 1, because a second server could be initialised, too`,
     );
   }
-  if ((await ctx.journal.done("set-aside")) === undefined)
+  if ((await resultOf(ctx, "set-aside")) === undefined)
     return refuse("F72", "the journal has no record that the old store was set aside (step set-aside)");
-  if (replicas === 0 && (await ctx.journal.done(ctx.input.step)) === undefined)
+  if (replicas === 0 && (await resultOf(ctx, ctx.input.step)) === undefined)
     return { state: "todo", observed: { replicas } };
   const status = status0 ?? (await sealStatusIfUp(ctx.bao(pod)));
   if (status === undefined) return refuse("F73", `${pod} gives no answer`);
@@ -184,7 +184,7 @@ export async function startIfStopped<Reads extends InputField>(
   await waitUntilGone(ctx, [pod]);
   // A Job of a killed run may still use the volume on another node.
   await removeJob(ctx.kube, ctx.input.namespace, finalSnapshotJob(ctx.input, {}).name);
-  const actEntries = (await ctx.journal.entries()).filter(isEntryOf(["restore", "init"], "act"));
+  const actEntries = (await readState(ctx)).step(["restore", "init"]).starts;
   const begun = actEntries.findLast(({ observed }) => observed.emptying !== undefined);
   if (begun?.observed.emptying === uidAndGeneration(statefulSet)) await wipe(ctx, begun.observed);
   else await removeJob(ctx.kube, ctx.input.namespace, WIPE);

@@ -2,6 +2,7 @@
 import { isAt, peerOf, raftPeers, type RaftPeer } from "../openbao/openBaoStatus.ts";
 import { Refused, type StepContext } from "../run/step.ts";
 import { headlessService } from "../chart/objects.ts";
+import { resultOf } from "../run/state/readState.ts";
 
 /**
  * Returns the Raft peers.
@@ -20,5 +21,5 @@ export async function checkFirstPeer(ctx: StepContext): Promise<RaftPeer[]> {
 
 /** Makes that check now, if step unseal-0 had no token for it. */
 export async function checkPostponedPeer(ctx: StepContext): Promise<void> {
-  if ((await ctx.journal.done("unseal-0"))?.observed.peersUnchecked === true) await checkFirstPeer(ctx);
+  if ((await resultOf(ctx, "unseal-0"))?.observed.peersUnchecked === true) await checkFirstPeer(ctx);
 }

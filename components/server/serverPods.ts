@@ -1,5 +1,4 @@
 import type { V1Pod, V1StatefulSet, V1PersistentVolumeClaim } from "@kubernetes/client-node";
-import { isEntryOf } from "../cluster/journal.ts";
 import type { KubeObject } from "../cluster/kubeObject.ts";
 import { nodeView } from "../cluster/readWorkload.ts";
 import { type ServerAccess, type StepContext, Refused } from "../run/step.ts";
@@ -11,6 +10,7 @@ import { serverContainer } from "../cluster/serverContainer.ts";
 import type { Query } from "../cluster/kubeTransport.ts";
 import { hasServerName } from "../cluster/podOwner.ts";
 import { nameOf } from "../cluster/fields.ts";
+import { readState } from "../run/state/readState.ts";
 
 export type ServerPod = V1Pod & KubeObject;
 
@@ -129,7 +129,7 @@ export async function waitUntilStopped(ctx: StepContext): Promise<void> {
 
 /** Returns the node that openbao-0 ran on when step stop began. The data volume may be tied to that node. */
 export async function nodeAtStop(ctx: StepContext): Promise<string | undefined> {
-  const stops = (await ctx.journal.entries()).filter(isEntryOf("stop", "act"));
+  const stops = (await readState(ctx)).step("stop").starts;
   const node = stops.at(-1)?.observed.node;
   return typeof node === "string" ? node : undefined;
 }

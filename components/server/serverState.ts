@@ -5,12 +5,13 @@ import type { KubeObject } from "../cluster/kubeObject.ts";
 import { serverContainer } from "../cluster/serverContainer.ts";
 import { settledStatus, type SealStatus } from "../openbao/openBaoStatus.ts";
 import { readRelease } from "../release/releaseReader.ts";
-import { isMigrated } from "../run/isMigrated.ts";
 import type { StepContext } from "../run/step.ts";
 import { wantsRaft, type Release } from "../release/release.ts";
 import { kubectl } from "../config/commands.ts";
 import type { RemedyPart } from "../config/remedy.ts";
 import { findPod, isScheduled, readStatefulSet, type ServerPod } from "./serverPods.ts";
+import { isMigrated } from "../run/state/deriveState.ts";
+import { readState } from "../run/state/readState.ts";
 
 /** How long a busy server may fail to respond before it is treated as down. */
 export const BUSY_SECONDS = 60;
@@ -35,19 +36,19 @@ export interface ServerState {
 export async function readServerState(ctx: StepContext): Promise<ServerState> {
   const { release: name, method } = ctx.input;
   const pod = findPod(ctx, `${name}-0`);
-  const [release, statefulSet, pod0, status0, migrationEntry] = await Promise.all([
+  const [release, statefulSet, pod0, status0, migration] = await Promise.all([
     readRelease(ctx.kube, ctx.input),
     readStatefulSet(ctx),
     pod,
     pod.then((seen) => (isScheduled(seen) ? readSealStatus(ctx, `${name}-0`) : undefined)),
-    method.movedBy && ctx.journal.done(method.movedBy),
+    readState(ctx),
   ]);
   return {
     release,
     statefulSet,
     pod0,
     status0,
-    isMigrated: isMigrated(method, status0, () => migrationEntry !== undefined),
+    isMigrated: isMigrated(method, status0, migration),
     valuesSelectRaft: wantsRaft(release),
   };
 }

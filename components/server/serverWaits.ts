@@ -8,6 +8,7 @@ import { podsPath } from "../cluster/paths.ts";
 import { baoInPod } from "../openbao/tlsOptions.ts";
 import { adviseOnTimeout } from "../run/until.ts";
 import { isScheduled, isServerRunning, serverRestartCount, type ServerPod } from "./serverPods.ts";
+import { readState } from "../run/state/readState.ts";
 
 /**
  * The status text for a server with auto-unseal that does not respond. If its packets to the KMS are dropped,
@@ -60,7 +61,7 @@ export function waitForSealStatus(ctx: StepContext, pod: string): Promise<SealSt
   return untilServer<SealStatus>(ctx, pod, `${pod} to answer`, ctx.input.podTimeoutSeconds, async () => {
     const seen = await sealStatusIfUp(ctx.bao(pod));
     if (seen !== undefined) return { value: seen };
-    method ??= recordedUnsealMethod(ctx.input.unseal, await ctx.journal.entries());
+    method ??= recordedUnsealMethod(ctx.input.unseal, await readState(ctx));
     return { seen: method === "itself" ? NO_ANSWER_WITH_AUTO_UNSEAL : "no answer" };
   });
 }

@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
 import { keyFingerprint } from "../openbao/keys/proveKey.ts";
 import {
   assertFresh,
@@ -12,6 +11,8 @@ import { assertKeyDecryptsSnapshot } from "../openbao/snapshot/snapshotKey.ts";
 import { assertWritable } from "../openbao/snapshot/snapshotTransfer.ts";
 import { Refused, type Facts, type StepContext } from "../run/step.ts";
 import type { Concealed } from "../openbao/keys/concealed.ts";
+import { resultOf, readState } from "../run/state/readState.ts";
+import type { StepEntry } from "../cluster/stepRecords.ts";
 
 /**
  * Returns the absolute path of the snapshot file in the config. A relative path is resolved against the
@@ -32,9 +33,9 @@ export function snapshotPath(ctx: StepContext<"snapshot">): string {
 export async function recordedSnapshot({
   input,
   journal,
-}: StepContext): Promise<JournalEntry<"snapshot"> | undefined> {
-  if (input.method.fromSnapshotFile) return journal.done("snapshot");
-  const taken = (await journal.entries()).filter(isEntryOf("snapshot", "done"));
+}: StepContext): Promise<StepEntry<"snapshot"> | undefined> {
+  if (input.method.fromSnapshotFile) return resultOf({ journal }, "snapshot");
+  const taken = (await readState({ journal })).step("snapshot").results;
   return taken.findLast(({ observed }) => typeof observed.nodeId === "string");
 }
 
@@ -42,8 +43,8 @@ export async function recordedSnapshot({
  * Returns a step's "done" journal entry. For step snapshot, the entry only counts if it applies to the
  * configured migration method.
  */
-export async function recordedDone(ctx: StepContext, step: string): Promise<JournalEntry | undefined> {
-  return step === "snapshot" ? recordedSnapshot(ctx) : ctx.journal.done(step);
+export async function recordedDone(ctx: StepContext, step: string): Promise<StepEntry | undefined> {
+  return step === "snapshot" ? recordedSnapshot(ctx) : resultOf(ctx, step);
 }
 
 /**
@@ -104,7 +105,7 @@ export async function refuseOld(
 ): Promise<void> {
   // Measure the age only up to the time when the old store was moved out of use, because no client can have
   // written to that store since.
-  const aside = Date.parse((await ctx.journal.done("set-aside"))?.time ?? "");
+  const aside = Date.parse((await resultOf(ctx, "set-aside"))?.time ?? "");
   const end = Date.parse(facts.createdAt) < aside ? aside : Date.now();
   await withSnapshotRefusals(file, () =>
     Promise.resolve(assertFresh(facts, ctx.input.snapshot?.maxAgeHours ?? 24, end)),

@@ -7,10 +7,11 @@ import { joinPod } from "./joining.ts";
 import { restartAlone } from "./restartInTurn.ts";
 import { findPod, readStatefulSet } from "./serverPods.ts";
 import { waitForPod, waitUntilActive } from "./serverWaits.ts";
+import { resultOf } from "../run/state/readState.ts";
 
 /** Returns true if the chart would give the node its pod's name as an id, although Raft knows it under another one. */
 export async function losesNodeId({ kube, input, journal }: StepContext): Promise<boolean> {
-  const nodeId = (await journal.done("prepare-node"))?.observed.nodeId;
+  const nodeId = (await resultOf({ journal }, "prepare-node"))?.observed.nodeId;
   return nodeId !== `${input.release}-0` && readSetNodeId(kube, input, input.method);
 }
 

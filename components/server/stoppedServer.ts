@@ -1,8 +1,8 @@
-import { isEntryOf, type KnownStepId } from "../cluster/journal.ts";
+import type { KnownStepId } from "../cluster/journal.ts";
 import { isMarked } from "../release/pause/pauseRecord.ts";
 import type { StepContext, Facts } from "../run/step.ts";
 import { readServerState, type ServerState } from "./serverState.ts";
-import { phaseOf } from "../run/state/deriveState.ts";
+import { readState } from "../run/state/readState.ts";
 
 /**
  * Returns true once the cutover has suspended the release and has also stopped the server or switched it to
@@ -11,7 +11,7 @@ import { phaseOf } from "../run/state/deriveState.ts";
 export async function isPastStop(ctx: StepContext): Promise<boolean> {
   // The journal entry "found" (the work was already done) also counts: if step pause, which suspends the
   // release, was killed just before it finished, the next run records "found" instead of "done".
-  const paused = (await ctx.journal.entries()).some(isEntryOf("pause", "done", "found"));
+  const paused = (await readState(ctx)).step("pause").hasPassed;
   if (!paused) return false;
   const { isMigrated, valuesSelectRaft, statefulSet } = await readServerState(ctx);
   return isMigrated || valuesSelectRaft || statefulSet.spec?.replicas === 0;
@@ -29,8 +29,8 @@ export async function factsWhileDown<S extends string>(
   { release, status0, statefulSet, isMigrated }: ServerState,
 ): Promise<Facts<S> | undefined> {
   if (!isMarked(release)) return undefined;
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   const isServing = status0?.sealed === false && statefulSet.spec?.replicas !== 0;
-  if (isServing && !(isMigrated && phaseOf(entries).name === "switching")) return undefined;
-  return entries.findLast(isEntryOf<S>(step, "done", "found"))?.observed;
+  if (isServing && !(isMigrated && migration.phase.name === "switching")) return undefined;
+  return migration.step<S>(step).outcome?.observed;
 }

@@ -25,6 +25,7 @@ import { provenKey } from "./unseal/provenKey.ts";
 import type { Credential } from "../openbao/keys/concealed.ts";
 import type { ConfigTrial } from "./configTrial.ts";
 import { headlessService } from "../chart/objects.ts";
+import { readState, resultOf } from "../run/state/readState.ts";
 
 const KEEP_ALIVE_MS = 20_000;
 /** Above this size, the trial trades memory for time as the cutover does. Below it, the test server's memory matters more. */
@@ -109,7 +110,7 @@ export async function runTrialMigration<T>(
     await unsealTestServer(ctx, running.pod, key, copy.port);
     return { repaired, migrated, control: await options.read(running.bao, await ctx.token()) };
   });
-  const { store, terms, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
+  const { store, terms, version } = newestProof(await readState(ctx))?.observed ?? {};
   const recordedMethod = unsealMethod === "secret" ? undefined : unsealMethod;
   const { repaired, ...read } = found;
   return { facts: { ...facts, repaired, opener: recordedMethod, store, terms, version }, ...read };
@@ -149,17 +150,17 @@ async function planCopy<T>(
   const { input } = ctx;
   const { release } = input;
   const { newServer, downloadsPlugins = false, fileTests = [] } = options.lead ?? {};
-  const [{ source, trial, ...pod }, entries, copied] = await Promise.all([
+  const [{ source, trial, ...pod }, migration, copied] = await Promise.all([
     readUnsealMethod(ctx).then((method) => planTestServerPod(ctx, method, newServer)),
-    ctx.journal.entries(),
-    ctx.journal.done("file-copy"),
+    readState(ctx),
+    resultOf(ctx, "file-copy"),
   ]);
   const server = {
     path: "/scratch/raft",
     nodeId: `${release}-0`,
     address: `${release}-0.${headlessService(release)}:8201`,
     port: pod.port,
-    maxEntryBytes: maxEntryBytes(largestFile(entries)),
+    maxEntryBytes: maxEntryBytes(largestFile(migration)),
     hasPlugins: downloadsPlugins,
   };
   const memory = fitsMemory(copied?.observed);

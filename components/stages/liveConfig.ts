@@ -1,7 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { MigrationConfig } from "../config/configSchema.ts";
 import { migrationMethod } from "../config/migrationMethod.ts";
-import { type JournalEntry, currentEntries, isEntryOf } from "../cluster/journal.ts";
 import type { KubeReader } from "../cluster/kubeClient.ts";
 import type { ServerConfig } from "../openbao/config/configBlocks.ts";
 import { containsCredential } from "../openbao/config/targetValues.ts";
@@ -13,7 +12,8 @@ import { readJournalOf } from "../run/state/releaseJournal.ts";
 import { storeFacts, type StoreFacts } from "../run/storeFacts.ts";
 import { wantsRaft } from "../release/release.ts";
 import { areValuesAhead, derivesValues } from "../run/raftSource.ts";
-import { phaseOf } from "../run/state/deriveState.ts";
+import { currentState } from "../run/state/deriveState.ts";
+import type { MigrationState } from "../run/state/migrationState.ts";
 
 /** The settings from which stage cutover builds its Helm values. They are read from the live release. */
 export interface LiveConfig {
@@ -40,18 +40,18 @@ export interface LiveConfig {
 export async function readLiveConfig(
   kube: KubeReader,
   config: MigrationConfig,
-  journal: readonly JournalEntry[],
-  store: StoreFacts = storeFacts(journal),
+  migration: MigrationState,
+  store: StoreFacts = storeFacts(migration),
 ): Promise<LiveConfig> {
   const release = await readRelease(kube, config);
   const hasRaftLayer =
     release.hasRaftLayer ||
-    journal.filter(isEntryOf("hand-back", "act")).some(({ observed }) => observed.hadRaftLayer);
+    migration.step("hand-back").starts.some(({ observed }) => observed.hadRaftLayer);
   const method = migrationMethod(config);
   const { fromFileStorage } = method;
   if (method.keepsStore) {
-    if (!derivesValues(method, journal)) return {};
-    const applied = areValuesAhead(method, journal) ? undefined : existingRaftConfig(release);
+    if (!derivesValues(method, migration)) return {};
+    const applied = areValuesAhead(method, migration) ? undefined : existingRaftConfig(release);
     const facts = { ...store, keepsStore: true };
     return {
       raftConfig: asInput(applied ?? (await raftTarget(kube, config, release, facts))),
@@ -61,16 +61,16 @@ export async function readLiveConfig(
   if (!fromFileStorage && wantsRaft(release) && !hasRaftLayer) return {};
   // Once the migration is permanent (stage land), the Raft config may have been changed in Git. Use the live
   // one, so that a stack with a new Pulumi state does not overwrite it with the config of the cutover.
-  const landed = phaseOf(journal).name === "landed" ? existingRaftConfig(release) : undefined;
+  const landed = migration.phase.name === "landed" ? existingRaftConfig(release) : undefined;
   const raftConfig = asInput(landed ?? (await raftTarget(kube, config, release, store)));
   // The user is asked for the values right after that step, so no later step can change them.
-  const isAsked = deliveryInfo(config).userAppliesValues && journal.some(isEntryOf("trial-cutover", "done"));
+  const isAsked = deliveryInfo(config).userAppliesValues && migration.step("trial-cutover").isDone;
   if (!fromFileStorage || wantsRaft(release) || isAsked) return { raftConfig };
   return {
     raftConfig,
     async rereadRaftConfig() {
       const [now, history] = await Promise.all([readRelease(kube, config), readJournalOf(kube, config)]);
-      return asInput(await raftTarget(kube, config, now, storeFacts(currentEntries(history))));
+      return asInput(await raftTarget(kube, config, now, storeFacts(currentState(history))));
     },
   };
 }

@@ -1,7 +1,7 @@
 // What a stack exports: the namespace that it belongs to, and the record ("evidence") of the stages that it
 // has passed.
 import * as pulumi from "@pulumi/pulumi";
-import { currentEntries, isEntryOf, type JournalRun } from "../cluster/journal.ts";
+import type { JournalRun } from "../cluster/journal.ts";
 import { readReleaseJournal } from "../run/state/releaseJournal.ts";
 import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
 import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema.ts";
@@ -14,11 +14,13 @@ import { dutyLines, staleReadsLines } from "../gate/status/statusText.ts";
 import type { PassedGate } from "../gate/gate.ts";
 import { valueOr } from "../gate/read/observed.ts";
 import type { StackTarget } from "../gate/read/backup/readRehearsal.ts";
-import { isDone, phaseIn } from "../gate/derived/progress.ts";
+import { migrationIn } from "../gate/derived/progress.ts";
 import { buildEvidence, type Evidence } from "../run/evidence/evidence.ts";
 import { stepsForConfig } from "../run/plan.ts";
 import { commandLine, own, pulumi as pulumiCommand } from "../config/commands.ts";
 import { remedyText } from "../config/remedy.ts";
+import { isDone } from "../run/state/migrationState.ts";
+import { currentState } from "../run/state/deriveState.ts";
 
 /** Pulumi cuts off each longer line when it prints the outputs. */
 const MAX_OUTPUT_BYTES = 150;
@@ -102,7 +104,7 @@ export async function readEvidence(
   try {
     const { run } = await readReleaseJournal(gate.kube, gate.config);
     // If the server is on Raft, its live state shows which stages are done, even if the journal was lost.
-    const { isOnRaft, completed } = phaseIn(gate.state);
+    const { isOnRaft, completed } = migrationIn(gate.state);
     const observedStage = isOnRaft ? completed : "none";
     const lacking = stage === gate.config.stage ? lackingSteps(gate.config, run, observedStage) : [];
     if (lacking.length > 0) await pulumi.log.error(notDoneMessage(stage, lacking, gate.config.namespace));
@@ -124,9 +126,9 @@ function lackingSteps(
   const stages: readonly string[] = STAGES.filter(
     (stage) => reaches(config.stage, stage) && !isDone(observedStage, stage),
   );
-  const entries = currentEntries(run?.entries ?? []);
+  const migration = currentState(run?.entries ?? []);
   return stepsForConfig(config)
-    .filter(({ id, stage }) => stages.includes(stage) && !entries.some(isEntryOf(id, "done", "found")))
+    .filter(({ id, stage }) => stages.includes(stage) && !migration.step(id).hasPassed)
     .map(({ id }) => id);
 }
 

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { lastDone, type JournalEntry } from "../cluster/journal.ts";
+import type { JournalEntry } from "../cluster/journal.ts";
 import { reaches, type Stage } from "../config/configSchema.ts";
 import { rehearsedStages } from "../gate/checks/backup/rehearsalChecks.ts";
 import type { PassedGate } from "../gate/gate.ts";
@@ -9,6 +9,7 @@ import { stageName } from "../run/state/rollbackProgress.ts";
 import { clusterProvider } from "./resources/clusterProvider.ts";
 import { exportEarly, outageWarning, readEvidence, targetOf } from "./stackOutputs.ts";
 import { StagePassed } from "./stagePassed.ts";
+import { migrationIn } from "../gate/derived/progress.ts";
 
 type StageClass<Args> = new (
   name: string,
@@ -49,10 +50,10 @@ export class StageChain {
 
   /** Exports the evidence at once, so that it is kept if a later stage fails. */
   private async exportEvidence(stage: Stage): Promise<Evidence | undefined> {
-    const { config, state, journal } = this.gate;
+    const { config, state } = this.gate;
     const evidence = await readEvidence(this.gate, stage);
     const stopsNext =
-      stage === "backup" && !state.method.keepsStore && lastDone(journal, "unseal-0") === undefined;
+      stage === "backup" && !state.method.keepsStore && !migrationIn(state).step("unseal-0").isDone;
     if (stage !== config.stage)
       exportEarly({ target: targetOf(this.gate), evidence, ...(stopsNext && outageWarning(config)) });
     return evidence;

@@ -4,8 +4,6 @@
 // running server is then expected to differ, and only a difference that clients do not explain stops the run. Without such a
 // copy, or with `inventory.strict`, every missing item stops it.
 import { randomBytes } from "node:crypto";
-import { isEntryOf } from "../cluster/journal.ts";
-import { phaseOf } from "../run/state/deriveState.ts";
 import type { Facts, NotCompared } from "../cluster/stepFacts.ts";
 import { amount } from "../text/text.ts";
 import { docsPath, bao as baoCommand, setConfig, type Command } from "../config/commands.ts";
@@ -22,6 +20,7 @@ import { concludeComparison } from "../run/comparisonLine.ts";
 import { Refused, type StepContext } from "../run/step.ts";
 import { writeNames } from "./namesFile.ts";
 import { Digester } from "../openbao/inventory/digester.ts";
+import { readState } from "../run/state/readState.ts";
 
 type ComparisonFacts = Facts<"compare-cutover">;
 
@@ -36,10 +35,9 @@ export const HOW_TO_ACCEPT =
 /** Returns true if step carry has verified the copy, and the user has not asked for a strict comparison. */
 export async function toleratesClients({ input, journal }: StepContext<"strict">): Promise<boolean> {
   if (input.strict === true || !input.method.fromFileStorage) return false;
-  const entries = await journal.entries();
+  const { copiesInPod, step } = await readState({ journal });
   // The pod that has verified the copy may be gone before a run reads its result.
-  const isUnread = phaseOf(entries).copiesInPod && entries.some(isEntryOf("carry", "found"));
-  return isUnread || entries.some(isEntryOf("carry", "done"));
+  return step("carry").isDone || (copiesInPod && step("carry").isFound);
 }
 
 /** Returns the command that adds these ids to `inventory.accepted`. */

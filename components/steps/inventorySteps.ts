@@ -1,6 +1,5 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
-import { isEntryOf } from "../cluster/journal.ts";
 import { readReleaseJournal } from "../run/state/releaseJournal.ts";
 import type { StepId } from "../cluster/stepFacts.ts";
 import { findAffectedMounts } from "../openbao/differences/affectedMounts.ts";
@@ -36,6 +35,7 @@ import { windowFor } from "../openbao/inventory/readWindow.ts";
 import { checkPostponedPeer } from "../server/firstPeer.ts";
 import { orWaitForToken } from "./waitForToken.ts";
 import { NOTE } from "../run/stepEvents.ts";
+import { resultOf, readState } from "../run/state/readState.ts";
 
 const COMPARISON_READS = ["volatile", "accepted", "strict", "namesFile"] as const;
 
@@ -57,7 +57,7 @@ export function inventoryStep(
     reads: ["strict"],
 
     async observe(ctx): Promise<Observation<InventoryStep>> {
-      const done = await ctx.journal.done(id);
+      const done = await resultOf(ctx, id);
       if (done !== undefined) return { state: "done", observed: done.observed };
       const { isMigrated, status0 } = await readServerState(ctx);
       // The data is migrated already. A content inventory taken now would make later steps compare the new
@@ -141,8 +141,8 @@ export function compareStep(
     reads: COMPARISON_READS,
 
     async observe(ctx): Promise<Observation<CompareStep>> {
-      const done = await ctx.journal.done(id);
-      const taken = later && (await ctx.journal.done(`inventory-${later.label}`));
+      const done = await resultOf(ctx, id);
+      const taken = later && (await resultOf(ctx, `inventory-${later.label}`));
       // If the stage was repeated, it has taken a newer inventory, and the comparison has to be repeated too.
       const isCompared = done !== undefined && (taken === undefined || taken.time < done.time);
       return isCompared ? { state: "done", observed: done.observed } : { state: "todo", observed: {} };
@@ -178,7 +178,7 @@ export function compareStep(
         volatile,
         inUse,
         isSampled:
-          label === "cutover" && (await ctx.journal.done("trial-cutover"))?.observed.sampled === true,
+          label === "cutover" && (await resultOf(ctx, "trial-cutover"))?.observed.sampled === true,
         refusesChanges: at === "cutover",
         stillIntact: later === undefined ? "the old store is untouched" : "the key Secret is untouched",
       });
@@ -190,9 +190,9 @@ export function compareStep(
 
 /** Deletes the stored inventories and their HMAC key, unless the migration or stage harden still has to compare with one. */
 export async function removeUnusedInventories({ journal, kube, input }: StepContext): Promise<void> {
-  const entries = await journal.entries();
-  const lastIndex = (step: StepId) => entries.findLastIndex(isEntryOf(step, "done"));
-  if (lastIndex("resume") < 0 || lastIndex("inventory-harden") > lastIndex("compare-hardened")) return;
+  const { step, after } = await readState({ journal });
+  const isHardening = after(step("compare-hardened").result).step("inventory-harden").isDone;
+  if (!step("resume").isDone || isHardening) return;
   // The migration of another release stores its inventories under the same names.
   if ((await readReleaseJournal(kube, input)).other === undefined)
     await removeInventories(kube, input.namespace);

@@ -3,11 +3,13 @@
 import { existsSync } from "node:fs";
 import { access, constants, rename, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { isEntryOf, type JournalEntry } from "../cluster/journal.ts";
+import type { JournalEntry } from "../cluster/journal.ts";
 import { mutating } from "../cluster/failpoint.ts";
 import { digestOf, syncFolderOf } from "../openbao/snapshot/snapshotTransfer.ts";
 import { Refused, type Facts, type Observation, type StepContext } from "../run/step.ts";
 import type { MigrationConfig } from "../config/configSchema.ts";
+import { recordsOf } from "../cluster/stepRecords.ts";
+import { resultOf } from "../run/state/readState.ts";
 
 const BACKUP_STEPS = ["backup-file", "snapshot-drill", "snapshot-command"] as const;
 type BackupStep = (typeof BACKUP_STEPS)[number];
@@ -21,7 +23,7 @@ export type BackupKey = keyof typeof WRITERS;
  */
 export function foreignBackups({ backup }: MigrationConfig, history: readonly JournalEntry[]): BackupKey[] {
   const wasWritten = (steps: readonly BackupStep[]): boolean =>
-    history.filter(isEntryOf(steps)).some(({ observed }) => observed.sha256 !== undefined);
+    recordsOf(history).step(steps).all.some(({ observed }) => observed.sha256 !== undefined);
   return (["file", "snapshotFile"] as const).filter(
     (key) => existsSync(backup?.[key] ?? "") && !wasWritten(WRITERS[key]),
   );
@@ -36,7 +38,7 @@ export async function observeBackupFile(
   step: BackupStep,
   file: string | undefined,
 ): Promise<Observation<BackupStep>> {
-  const done = await ctx.journal.done(step);
+  const done = await resultOf(ctx, step);
   return done !== undefined && done.observed.file === file
     ? { state: "done", observed: done.observed }
     : { state: "todo", observed: {} };
@@ -96,7 +98,7 @@ async function earlierBackup(ctx: StepContext, file: string): Promise<string | u
   if (!existsSync(file)) return undefined;
   const sha256 = (await stat(file)).isFile() ? await digestOf(file) : "";
   const history = (await ctx.journal.run())?.entries ?? [];
-  if (history.filter(isEntryOf(BACKUP_STEPS)).some(({ observed }) => observed.sha256 === sha256))
+  if (recordsOf(history).step(BACKUP_STEPS).all.some(({ observed }) => observed.sha256 === sha256))
     return sha256;
   throw new Refused(
     `"${file}" exists already, and is not a backup that this program has made of this server. Move it away, or name another file`,

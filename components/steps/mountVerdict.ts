@@ -1,6 +1,5 @@
 // Asks a server whether its mounts work, and decides which of them the migration has broken. The content of such a mount
 // has arrived, so no comparison of items shows that its plugin is missing.
-import { isEntryOf } from "../cluster/journal.ts";
 import type { EveryStep } from "../cluster/stepFacts.ts";
 import { shownId } from "../openbao/inventory/compareInventory.ts";
 import { Digester } from "../openbao/inventory/digester.ts";
@@ -12,6 +11,7 @@ import { logProgress, type StepContext } from "../run/step.ts";
 import { askLeader } from "../server/askLeader.ts";
 import { amount } from "../text/text.ts";
 import { brokenMountsRefusal, describeMounts, type BrokenMount } from "./mountRefusal.ts";
+import { readState } from "../run/state/readState.ts";
 
 /** What the mounts of one server have answered while it was active. */
 export interface MountAnswers {
@@ -58,14 +58,14 @@ export async function judgeMounts(
   const failing = mounts.filter(({ state }) => state === "dead" || state === "unknown");
   if (failing.length === 0) return { broken: [], warnings: [] };
   const { kube, input } = ctx;
-  const [inventory, key, entries] = await Promise.all([
+  const [inventory, key, migration] = await Promise.all([
     loadInventory(ctx, input.method.comparedWith),
     inventoryKey(kube, input.namespace),
-    ctx.journal.entries(),
+    readState(ctx),
   ]);
   const digester = new Digester(key);
   const listed = new Set(inventory?.entries.map(({ id }) => id));
-  const refused = entries.filter(isEntryOf(["failover-drill", "compare-restarted"], "refused"));
+  const refused = migration.step(["failover-drill", "compare-restarted"]).refusals;
   const foundBroken = new Set(refused.flatMap(({ observed }) => (observed as EveryStep).deadMounts ?? []));
   const working = new Set(previous?.mounts.flatMap(({ name, state }) => (state === "works" ? name : [])));
   const [broken, deadSinceUnknown, silent]: [BrokenMount[], BrokenMount[], BrokenMount[]] = [[], [], []];

@@ -8,9 +8,9 @@ import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from 
 import { planDigest } from "../run/evidence/planDigest.ts";
 import { STAGES, type Stage } from "../config/configSchema.ts";
 import type { Facts, Step, StepContext, Observation } from "../run/step.ts";
-import { isEndOf } from "../run/state/deriveState.ts";
 import { refuseSealedVoters } from "./replicas/sealedVoters.ts";
 import { removeUnusedInventories } from "./inventorySteps.ts";
+import { readState } from "../run/state/readState.ts";
 
 declare module "../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -43,7 +43,7 @@ export const passed: Step<`passed-${Stage}`, typeof READS> = {
       return { state: "done", observed: { passedAt: evidence.passedAt, ...rehearsalFacts(ctx) } };
     // A run that has ended in this step leaves no other step of the stage to look at the servers again.
     const hasVoters = ["replicas", "verify", "land"].includes(stageOf(ctx));
-    if (hasVoters && !(await ctx.journal.entries()).some(isEndOf(stageOf(ctx))))
+    if (hasVoters && !(await readState(ctx)).step(`passed-${stageOf(ctx)}`).hasPassed)
       await refuseSealedVoters(ctx);
     const why = whyNotPassed(ctx, run);
     if (why === undefined) return { state: "todo", observed: {} };

@@ -1,4 +1,3 @@
-import { isEntryOf } from "../cluster/journal.ts";
 import type { PodIdentities } from "../cluster/stepFacts.ts";
 import type { Facts, Step, StepContext, Observation } from "../run/step.ts";
 import { untilAllHealthy, rollingRestart } from "../server/restartInTurn.ts";
@@ -8,6 +7,7 @@ import { podUids, restartedPods } from "../server/serverPods.ts";
 import { assertProven } from "../server/unseal/unseal.ts";
 import { useKeyHolders } from "../openbao/keys/keySource.ts";
 import type { NextPodFields } from "../run/stepInput.ts";
+import { resultOf, readState } from "../run/state/readState.ts";
 
 const READS = ["nextPodWaived", "nextStartWaived"] as const;
 
@@ -36,7 +36,7 @@ export function restartStep(
     ...(needsPause && { needsPause }),
 
     async observe(ctx): Promise<Observation<RestartStep>> {
-      const done = await ctx.journal.done(id);
+      const done = await resultOf(ctx, id);
       // If the step restarted a single node and followers were added since, it has to run again.
       const hasGrown = hasGrownSinceRestart(done?.observed, ctx.input.replicas);
       if (done !== undefined && !hasGrown) return { state: "done", observed: done.observed };
@@ -94,7 +94,6 @@ async function restartOnly(
  * restarted by an interrupted attempt.
  */
 async function firstPods(ctx: StepContext, id: RestartStep): Promise<PodIdentities> {
-  const entries = await ctx.journal.entries();
-  const since = entries.slice(entries.findLastIndex(isEntryOf(id, "done")) + 1);
-  return since.find(isEntryOf(id, "act"))?.observed.pods ?? {};
+  const { step, after } = await readState(ctx);
+  return after(step(id).result).step(id).starts[0]?.observed.pods ?? {};
 }

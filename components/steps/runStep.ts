@@ -3,7 +3,7 @@
 import type { EveryStep } from "../cluster/stepFacts.ts";
 import { loadKubeConfig, KubeError, kubeReader } from "../cluster/kubeClient.ts";
 import { armFailpoint } from "../cluster/failpoint.ts";
-import { Journal, isEntryOf } from "../cluster/journal.ts";
+import { Journal } from "../cluster/journal.ts";
 import { reportLine } from "../text/text.ts";
 import { LeaseHeld, runIdentity, withLease } from "../cluster/lease.ts";
 import { removeLeftJobs } from "../jobs/leftJobs.ts";
@@ -39,6 +39,7 @@ import { serverClient } from "../access/serverClients.ts";
 import { uncheckedWriter } from "../access/uncheckedWriter.ts";
 import { underLease } from "../access/underLease.ts";
 import { correctEarlierSecrets } from "./earlierSecrets.ts";
+import { readState } from "../run/state/readState.ts";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 
@@ -273,7 +274,7 @@ async function recordFound(
   { journal, lease, input: { step } }: AnyContext,
   observed: object,
 ): Promise<boolean> {
-  const results = (await journal.entries()).filter(isEntryOf(step, "done", "found"));
+  const results = (await readState({ journal })).step(step).outcomes;
   // Each attempt at a rollback leaves an entry, from which the next one gets a new input (`rollbackAttemptTime`).
   const isRecorded = results.some(({ holder }) => step !== "rollback-begin" || holder === lease.holder);
   if (!isRecorded) await journal.append({ step, beat: "found", observed });

@@ -8,6 +8,7 @@ import { APPLICATIONS } from "../objects/gitOps.ts";
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 import { SERVER_APPLICATION, SYNC_POLICY } from "./applications.ts";
 import { addedServiceValues, replicasLayer } from "../../components/release/values/serviceValues.ts";
+import { deriveState } from "../../components/run/state/deriveState.ts";
 
 const POLL_INTERVAL_MS = 1_000;
 
@@ -21,7 +22,7 @@ const VALUES_BY_STEP: Readonly<Record<string, (kube: KubeClient, replicas: numbe
   "ask-raft-values": raftLayer,
   "raft-values": raftLayer,
   "ask-replicas": async (kube, replicas) => {
-    const added = addedServiceValues(currentEntries(await readJournal(kube, SOURCE_NAMESPACE)));
+    const added = addedServiceValues(deriveState(currentEntries(await readJournal(kube, SOURCE_NAMESPACE))));
     return merged(await raftLayer(kube), replicasLayer(replicas, added));
   },
   "rollback-ask-values": () => Promise.resolve({}),

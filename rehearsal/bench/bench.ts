@@ -43,6 +43,7 @@ import { runCommand } from "../tools/runCommand.ts";
 import { amount } from "../../components/text/text.ts";
 import { distantKubeconfig } from "../cluster/slowLink.ts";
 import { roundTripProblem } from "../options/roundTrip.ts";
+import { deriveState } from "../../components/run/state/deriveState.ts";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
   [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]
@@ -242,7 +243,7 @@ async function readEstimate(kube: KubeClient): Promise<number> {
   const { hookDelay, cpuLimit } = statefulSetView(
     await kube.get(`${statefulSetsPath(SOURCE_NAMESPACE)}/openbao`),
   );
-  const store = measuredStore(journal)!;
+  const store = measuredStore(deriveState(journal))!;
   log(`the trial's times: ${JSON.stringify(store.times)}`);
   return expectedOutageSeconds(store, { hook: hookDelay, cpuLimit });
 }

@@ -1,5 +1,6 @@
-import { lastDone, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { JournalEntry } from "../../components/cluster/journal.ts";
 import type { Outage } from "../load/loadLog.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /** The measurements for one store size. */
 export interface BenchRow {
@@ -118,7 +119,7 @@ export function describeOutageBySteps(journal: readonly JournalEntry[], outage: 
   const parts = journal.flatMap(({ step, time }, at) => {
     // Step stop writes two entries "act".
     if (at !== journal.findLastIndex((one) => one.step === step && one.beat === "act")) return [];
-    const end = lastDone(journal, step)?.time ?? time;
+    const end = recordsOf(journal).step(step).result?.time ?? time;
     const from = Math.max(Date.parse(time), outage.startMs);
     const ms = Math.min(Date.parse(end), outage.endMs) - from;
     return ms > 0 ? [{ step, ms }] : [];

@@ -14,6 +14,7 @@ import type { PulumiStack } from "../pulumi/pulumiStack.ts";
 import { SOURCE_NAMESPACE as NS } from "../objects/namespaces.ts";
 import { toolPath } from "../tools/tools.ts";
 import { returnToFileStorage, readServerConfig, writeServerConfig } from "./handMove.ts";
+import { resultOf } from "../../components/run/state/readState.ts";
 
 const JOURNAL = `/api/v1/namespaces/${NS}/configmaps/${JOURNAL_NAME}`;
 const OUTAGE_STEPS = ["stop", ...outageSteps(MIGRATION_METHODS.migrate).map(({ id }) => id)];
@@ -59,7 +60,7 @@ export async function prepareRepeat(
   await runStep(KEY_PROOF);
   const journal = new Journal(kube, NS, (await readJournal(kube, NS)).at(-1)!.holder);
   for (const step of SKIPPED)
-    await journal.append({ step, beat: "done", observed: (await journal.done(step))!.observed });
+    await journal.append({ step, beat: "done", observed: (await resultOf({ journal }, step))!.observed });
   await writeServerConfig(kube, raftConfig);
   return async () => {
     for (const step of OUTAGE_STEPS) await runStep(step);

@@ -1,13 +1,14 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Facts } from "../../components/cluster/stepFacts.ts";
-import { readJournal, isEntryOf, lastDone } from "../../components/cluster/journal.ts";
+import { readJournal, isEntryOf } from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import { volumeFolder } from "../cluster/claimVolume.ts";
 import { FENCE, fenceClaim } from "./fileStorageClaim.ts";
 import type { Claim } from "./claim.ts";
 import { dataClaim, type SourceNames } from "../objects/names.ts";
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /** Folders that file storage always has at its root. */
 const FILE_STORAGE = ["core", "logical", "sys"];
@@ -21,7 +22,7 @@ const RAFT = ["raft", "vault.db"];
 export async function cleanupClaims(kube: KubeClient, names: SourceNames): Promise<Claim[]> {
   const folder = await volumeFolder(kube, dataClaim(names));
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
-  const done = lastDone(journal, "cleanup-file-data");
+  const done = recordsOf(journal).step("cleanup-file-data").result;
   const begun = journal.filter(isEntryOf("cleanup-file-data", "act")).length;
   return [...judgeCleanup(namesExceptFence(folder), done?.observed ?? {}, begun), fenceClaim(folder)];
 }

@@ -1,13 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { parse } from "yaml";
-import {
-  currentEntries,
-  readJournal,
-  lastDone,
-  isEntryOf,
-  type JournalEntry,
-} from "../../components/cluster/journal.ts";
+import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import { deliveryInfo } from "../../components/release/deliveryInfo.ts";
@@ -39,6 +33,7 @@ import { isolatedGitEnv } from "../tools/isolatedGit.ts";
 import { usesDelivery } from "../../components/config/deliveryConfig.ts";
 import { mergedChanges } from "../../components/release/values/mergeValues.ts";
 import { OWNED_VALUES } from "../../components/chart/modes.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 const PODS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
 
@@ -158,7 +153,7 @@ export function driftClaims(view: DriftView): Claim[] {
   const before = view.journal
     .filter(isEntryOf("resume", "act"))
     .findLast(({ observed }) => observed.pods !== undefined)?.observed;
-  const proof = lastDone(view.journal, "zero-drift")?.observed;
+  const proof = recordsOf(view.journal).step("zero-drift").result?.observed;
   const chart = `${stored.chart.metadata.name} ${stored.chart.metadata.version}`;
   const fluxRevision =
     history && `revision ${history.version} of ${history.chartName} ${history.chartVersion}`;

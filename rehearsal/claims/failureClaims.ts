@@ -1,8 +1,9 @@
-import { lastDone, type JournalEntry } from "../../components/cluster/journal.ts";
+import type { JournalEntry } from "../../components/cluster/journal.ts";
 import type { Failure } from "../failures/failures.ts";
 import { LIMIT_MS, servedAgainMs, type ObservedFailure } from "../failures/observeFailure.ts";
 import { longestOutage, ofClients, type LoadLog } from "../load/loadLog.ts";
 import type { Claim } from "./claim.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /** Checks that every write which was acknowledged before, during or after a failure is readable. */
 export function keptWritesClaim({ event }: Failure, { acknowledged }: ObservedFailure): Claim {
@@ -20,7 +21,7 @@ export function keptWritesClaim({ event }: Failure, { acknowledged }: ObservedFa
  * check has no result if the follower was unsealed too early, and nothing is claimed then.
  */
 export function ownCheckClaims(journal: readonly JournalEntry[], { routing }: ObservedFailure): Claim[] {
-  const found = lastDone(journal, "follower-1")?.observed.sealedFollower;
+  const found = recordsOf(journal).step("follower-1").result?.observed.sealedFollower;
   if (found === undefined || found === "not-seen") return [];
   const expected = routing.length === 0 ? "no-traffic" : "gets-traffic";
   return [

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { existsSync, lstatSync, readdirSync, readFileSync, type Dirent } from "node:fs";
 import { join } from "node:path";
 import type { Facts } from "../../components/cluster/stepFacts.ts";
-import { readJournal, lastDone } from "../../components/cluster/journal.ts";
+import { readJournal } from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import { volumeFolder } from "../cluster/claimVolume.ts";
 import { setAsideAt } from "../load/lostByRollback.ts";
@@ -12,6 +12,7 @@ import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
 import { dataClaim, type SourceNames } from "../objects/names.ts";
 import { USER_NAMES } from "../source/userFiles.ts";
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /**
  * Names at the root of the volume that belong to Raft, to this program, to the file system or to the user, and not
@@ -49,7 +50,7 @@ export function keepsFileStorage({
 export async function fileStorageClaims(kube: KubeClient, names: SourceNames): Promise<Claim[]> {
   const folder = await volumeFolder(kube, dataClaim(names));
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
-  const carryEntry = lastDone(journal, "carry");
+  const carryEntry = recordsOf(journal).step("carry").result;
   return [sameManifestClaim(folder, carryEntry?.observed ?? {}), fenceClaim(folder)];
 }
 

@@ -1,14 +1,7 @@
 import type { Facts } from "../../components/cluster/stepFacts.ts";
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
-import {
-  readJournal,
-  isEntryOf,
-  lastDone,
-  type JournalEntry,
-  type EntryKind,
-  type KnownStepId,
-} from "../../components/cluster/journal.ts";
+import { readJournal, isEntryOf, type JournalEntry, type EntryKind, type KnownStepId } from "../../components/cluster/journal.ts";
 import { parseEvidence } from "../../components/run/evidence/evidence.ts";
 import { countUnseals } from "../../components/server/unseal/doubleUnseal.ts";
 import {
@@ -43,6 +36,7 @@ import { readsClaim } from "./readsClaim.ts";
 import { rollbackClaim } from "./rollbackClaim.ts";
 import type { Claim } from "./claim.ts";
 import { noChangeClaim } from "./runClaims.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /** The end state of a migration, as the rehearsal reads it independently of the program. */
 export interface Outcome {
@@ -351,7 +345,7 @@ function migrationMethodClaim(
 
 /** Returns the results that a step recorded in the migration's journal when it last finished. */
 export function recordedFacts<S extends string>(outcome: Outcome, step: KnownStepId<S>): Facts<S> {
-  return lastDone<S>(outcome.journal, step)?.observed ?? ({} as Facts<S>);
+  return recordsOf(outcome.journal).step<S>(step).result?.observed ?? ({} as Facts<S>);
 }
 
 /** Formats a seal, for example "static, 3 of 5". With auto-unseal, the numbers describe the recovery keys. */

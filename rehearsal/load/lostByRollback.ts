@@ -1,6 +1,7 @@
-import { ROLLBACK_END, isEntryOf, lastDone, type JournalEntry } from "../../components/cluster/journal.ts";
+import { ROLLBACK_END, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
 import { stopTimeMs } from "./stopTime.ts";
 import { acknowledgedSequences, type LoadLog } from "./loadLog.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /**
  * The period whose writes are expected to be lost, in milliseconds since the epoch. No server was running
@@ -32,7 +33,7 @@ export function onRaftBetween(journal: readonly JournalEntry[]): Window | undefi
   const at = (step: string) => {
     // If a run died right after the step's work, the journal has no "done" entry. The next run then records
     // "found", which means that the work was already done.
-    const over = lastDone(before, step) ?? before.find(isEntryOf(step, "found"));
+    const over = before.findLast(isEntryOf(step, "done")) ?? before.find(isEntryOf(step, "found"));
     return over === undefined ? NaN : stopTimeMs(over, before);
   };
   const [fromMs, toMs] = [at("stop"), at("rollback-stop")];
@@ -54,7 +55,7 @@ export function sinceSnapshot(journal: readonly JournalEntry[]): Window {
  * the old store since then, and the new store was not in use yet.
  */
 export function setAsideAt(journal: readonly JournalEntry[]): string | undefined {
-  return lastDone(journal, "set-aside")?.time;
+  return recordsOf(journal).step("set-aside").result?.time;
 }
 
 /** Separates the lost writes into those that the program announced (inside `window`) and all others. */

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { readJournal, lastDone } from "../../components/cluster/journal.ts";
+import { readJournal } from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import { readUnsealKey } from "../../components/openbao/keys/keySecret.ts";
@@ -26,6 +26,7 @@ import { identityTokenClaim } from "../claims/identityTokenClaim.ts";
 import { checkCiphertexts } from "./ciphertexts.ts";
 import type { Rehearsal } from "./setUp.ts";
 import { reveal } from "../../components/openbao/keys/concealed.ts";
+import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 export interface Hardened {
   readonly stages: readonly StageRun[];
@@ -131,10 +132,10 @@ async function observeHardened(
     return {
       wanted: options.harden,
       seals: await Promise.all(nodes.map((bao) => sealStatus(bao))),
-      restarted: Number(lastDone(journal, "restart-sealed")?.observed.restarted),
+      restarted: Number(recordsOf(journal).step("restart-sealed").result?.observed.restarted),
       objectsWithOldKey: await findObjectsWithKeys(kube, oldKeys),
       differences: await verifySource(nodes[0]!, token, content),
-      compared: lastDone(journal, "compare-hardened")?.observed ?? {},
+      compared: recordsOf(journal).step("compare-hardened").result?.observed ?? {},
       acknowledged: await verifyAcknowledged(nodes[0]!, token, load),
       load,
     };

@@ -6,6 +6,7 @@ import { externalSecrets } from "../../components/steps/verify/externalSecrets.t
 import { stop } from "../../components/steps/cutover/stop.ts";
 import { JOBS, StepFixture, SCALE } from "../support/fixtures/stepContext.ts";
 import { jobsEnd } from "../support/fakes/jobsEnd.ts";
+import { resultOf } from "../../components/run/state/readState.ts";
 
 const DB = { namespace: "apps", name: "db" };
 
@@ -39,7 +40,7 @@ describe("when a step runs again after its write took effect but the reply was l
     });
     assert.equal(await afterLostReply(carry, fixture, JOBS), "done");
     assert.equal((await fixture.kube.list(JOBS)).length, 1);
-    assert.equal((await fixture.context.journal.done("carry"))?.observed["entries"], 5);
+    assert.equal((await resultOf(fixture.context, "carry"))?.observed["entries"], 5);
   });
 
   it("step external-secrets requests another refresh of the ExternalSecret, and succeeds", async () => {

@@ -8,12 +8,13 @@ import { configOf, raftFixture, standaloneFixture } from "../support/fixtures/ga
 import { pausedOnRaft } from "../support/fixtures/stepContext.ts";
 import { RoundTrips } from "../support/fakes/roundTrips.ts";
 import { proveTarget } from "../../components/access/provenTarget.ts";
+import { resultOf } from "../../components/run/state/readState.ts";
 
 const idle: Step = {
   id: "idle",
   reads: [],
   observe: async (ctx) => ({
-    state: (await ctx.journal.done(ctx.input.step)) ? "done" : "todo",
+    state: (await resultOf(ctx, ctx.input.step)) ? "done" : "todo",
     observed: {},
   }),
   act: () => Promise.resolve(),

@@ -16,6 +16,7 @@ import { runPhases } from "../../components/steps/runStep.ts";
 import { copyingPods } from "../support/fakes/copyingPods.ts";
 import { fixtures } from "../support/fixtures/stepFixtures.ts";
 import { obeyed } from "../support/fixtures/obeyedFixture.ts";
+import { resultOf } from "../../components/run/state/readState.ts";
 
 /** What step key-proof has recorded, for each way in which the first operator unsealed. */
 const PROOFS = {
@@ -112,7 +113,7 @@ describe("when a colleague without a token takes over, step stop and the steps a
         for (const step of [stop, ...stop.next!(MIGRATION_METHODS.migrate)])
           await runPhases(step, asColleague(first, { ...NO_FILES, keyFile, step: step.id }));
         assert.equal(fixture.servers["openbao-0"]!.seal["sealed"], false);
-        assert.equal((await first.journal.done("unseal-0"))?.observed.peersUnchecked, true);
+        assert.equal((await resultOf(first, "unseal-0"))?.observed.peersUnchecked, true);
       });
 });
 

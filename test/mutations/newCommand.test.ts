@@ -75,6 +75,28 @@ describe("a source file of the core", () => {
   });
 });
 
+describe("a query of the journal's entries", () => {
+  const allowed = [
+    'declare const state: import("../run/state/migrationState.ts").MigrationState;',
+    'declare const entry: import("../cluster/journal.ts").JournalEntry;',
+    'void state.step("stop").starts.length;',
+  ];
+  const queries = [
+    'void state.entries.some(({ step }) => step === "stop");',
+    "void [...state.entries];",
+    "const [first] = state.entries;",
+    "for (const one of state.entries) void one;",
+    "void entry.beat;",
+    "const { beat } = entry;",
+  ];
+
+  it("is rejected by the linter outside the folder of the migration's state", async () => {
+    const lines = [...allowed, ...queries];
+    assert.deepEqual(await restrictedLines("steps/passed.ts", lines, "journal"), queries);
+    assert.deepEqual(await restrictedLines("run/state/history.ts", lines, "journal"), []);
+  });
+});
+
 describe("a step's input", () => {
   it("is rejected by the linter if it is passed to a function with an optional field that the step has not declared", async () => {
     const lines = [

@@ -5,6 +5,7 @@ import type { MethodName } from "../../components/config/migrationMethod.ts";
 import type { StepFixture, Input } from "./fixtures/stepContext.ts";
 import { printed, prints } from "./printed.ts";
 import { AwaitedMerge } from "../../components/run/awaitedMerge.ts";
+import { resultOf } from "../../components/run/state/readState.ts";
 
 /** The error that the work ends with. Fails if it succeeds. */
 export async function rejection(work: Promise<unknown>): Promise<Error> {
@@ -53,5 +54,5 @@ export async function findsDone(step: Step, fixture: StepFixture): Promise<void>
 /** Asserts that the step fails with that error, and that the journal does not record it as done. */
 export async function notDone(step: Step, fixture: StepFixture, why: RegExp): Promise<void> {
   await assert.rejects(fixture.run(step), prints(why));
-  assert.equal(await fixture.context.journal.done(step.id), undefined);
+  assert.equal(await resultOf(fixture.context, step.id), undefined);
 }

@@ -13,6 +13,7 @@ import { previewProgram } from "../support/program/previewError.ts";
 import type { Recorded } from "../support/program/recordResources.ts";
 import { looksAgain, POINTS, readRecord, recordedCommits, type Point, type RecordedPoint } from "./record.ts";
 import { RecordedCluster } from "./recordedCluster.ts";
+import { resultOf } from "../../components/run/state/readState.ts";
 
 /**
  * The steps that have work at each point, if any do: those that the release did not have, before the step in which it
@@ -94,7 +95,7 @@ async function stepsWithWork(
       if (seen.state === "todo" && !looksAgain(input.step, point)) found.push(input.step);
       if (step.id === "land-git") await withIsolatedGit(() => runPhases(step, ctx));
       // The steps after a new one expect its entry.
-      if ((await cluster.journal.done(input.step)) === undefined)
+      if ((await resultOf(cluster, input.step)) === undefined)
         await cluster.journal.append({ step: input.step, beat: "done", observed: {} });
     }
     if (input.step === (INTERRUPTED[point] ?? `passed-${point}`)) return found;

@@ -1,12 +1,11 @@
 // Renders the config file of a stack that adopts a migration.
 import { isDeepStrictEqual } from "node:util";
-import { currentEntries, isEntryOf, isForward, lastDone } from "../../cluster/journal.ts";
 import { docsPath } from "../../config/commands.ts";
 import { configSchema, MIGRATION_STAGES, type MigrationConfig } from "../../config/configSchema.ts";
 import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
 import { rollbackSchema } from "../../config/rollbackMode.ts";
-import { isDone, isEndOf, isOfStage, phaseOf } from "../../run/state/deriveState.ts";
-import { currentRollbackMode, isRolledBack } from "../../run/state/rollbackProgress.ts";
+import { currentState, isOfStage } from "../../run/state/deriveState.ts";
+import { isRolledBack } from "../../run/state/rollbackProgress.ts";
 import { settingsSchema, type Settings } from "../../run/storedSettings.ts";
 import { concessionsOf, type Concession } from "./consent.ts";
 import type { Discovered } from "./discover.ts";
@@ -20,6 +19,8 @@ import {
   valuesFileEntry,
   type Answers,
 } from "./stackText.ts";
+import { isDone } from "../../run/state/migrationState.ts";
+import { endedRollbackMode } from "../../run/state/history.ts";
 
 /** Returns the text of Pulumi.STACK.yaml. */
 export function adoptedStackText(
@@ -30,10 +31,10 @@ export function adoptedStackText(
 ): string {
   const files = outputFiles(stack);
   const { git, snapshot } = migration.settings;
-  const entries = currentEntries(migration.history);
+  const state = currentState(migration.history);
   // A later stage would make a plain `pulumi up` begin something that nobody has approved.
   const stage = MIGRATION_STAGES.findLast(
-    (one) => entries.some(isOfStage(one)) || entries.some(isEndOf(one)),
+    (one) => state.where(isOfStage(one)).count > 0 || state.step(`passed-${one}`).hasPassed,
   );
   const backup = missingBackups(migration, files);
   const rollback = endingRollback(migration);
@@ -109,14 +110,14 @@ function missingBackups(
   { history, settings }: FoundMigration,
   files: OutputFiles,
 ): NonNullable<MigrationConfig["backup"]> {
-  const entries = currentEntries(history);
-  const { name, completed } = phaseOf(entries);
+  const migration = currentState(history);
+  const { phase, completed } = migration;
   const { file, snapshotFile } = files.backup;
-  const isOnFiles = name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].fromFileStorage;
+  const isOnFiles = phase.name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].fromFileStorage;
   return {
-    ...(isOnFiles && lastDone(entries, "backup-file") === undefined && { file }),
+    ...(isOnFiles && !migration.step("backup-file").isDone && { file }),
     ...(!isDone(completed, "verify") &&
-      lastDone(entries, "snapshot-drill") === undefined && { snapshotFile }),
+      !migration.step("snapshot-drill").isDone && { snapshotFile }),
   };
 }
 
@@ -125,14 +126,10 @@ function missingBackups(
  * the phase does not show. An earlier part of a rollback may discard writes, so the user has to ask for it.
  */
 function endingRollback({ history, settings }: FoundMigration): MigrationConfig["rollback"] {
-  const entries = currentEntries(history);
-  const since = history.slice(history.findLastIndex(isForward) + 1);
-  if (
-    phaseOf(entries).isRollingBack ||
-    !since.some(isEntryOf(["rollback-resume", "rollback-one-node"], "done"))
-  )
-    return false;
-  const rollback = rollbackSchema.safeParse(currentRollbackMode(since)).data ?? false;
+  const migration = currentState(history);
+  const mode = endedRollbackMode(history);
+  if (migration.rollback.isUnderWay || mode === undefined) return false;
+  const rollback = rollbackSchema.safeParse(mode).data ?? false;
   const config = configSchema.parse({ stage: "network", replicas: settings.replicas, rollback });
-  return isRolledBack(entries, config) ? false : rollback;
+  return isRolledBack(migration, config) ? false : rollback;
 }

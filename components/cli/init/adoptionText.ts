@@ -1,6 +1,5 @@
 // Tells the user of `init` which migration was adopted, and what to type next.
 import { isDeepStrictEqual } from "node:util";
-import { currentEntries } from "../../cluster/journal.ts";
 import { clean } from "../../text/text.ts";
 import { docsPath, own } from "../../config/commands.ts";
 import { configKey, type MigrationConfig, REHEARSAL_STACK } from "../../config/configSchema.ts";
@@ -8,18 +7,20 @@ import type { ClusterAccess } from "../../gate/read/clusterState.ts";
 import { known, valueOr } from "../../gate/read/observed.ts";
 import { isHeld } from "../../gate/read/cluster/readLease.ts";
 import { readStatusFacts } from "../../gate/read/readStatusFacts.ts";
-import { phaseIn } from "../../gate/derived/progress.ts";
+import { migrationIn } from "../../gate/derived/progress.ts";
 import { unsealMethodIn } from "../../gate/derived/seal.ts";
 import { placeOf, statusOf, type Target } from "../../gate/status/status.ts";
 import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText.ts";
 import { prose } from "../../text/prose.ts";
 import { isDeadLocalProcess } from "../../cluster/lease.ts";
-import { phaseOf, type PhaseName } from "../../run/state/deriveState.ts";
+import { currentState } from "../../run/state/deriveState.ts";
 import { changedSettings } from "./adoptedStack.ts";
 import { concessionsOf } from "./consent.ts";
 import type { FoundMigration } from "./findMigration.ts";
 import { at, isMap } from "../../cluster/fields.ts";
 import { settingsSchema } from "../../run/storedSettings.ts";
+import type { PhaseName } from "../../run/state/migrationState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 const POSITIONS: Readonly<Record<PhaseName, string>> = {
   preparing: "The server still uses its old storage.",
@@ -38,9 +39,9 @@ const UNREMARKABLE = settingsSchema.parse({ rehearsal: { stack: REHEARSAL_STACK 
 /** Describes the migration, lists its settings, and names those that the user has to add. */
 export function adoptionLines(migration: FoundMigration, isTrusted: boolean = false): string[] {
   const { history, settings, whyDerived } = migration;
-  const phase = phaseOf(currentEntries(history));
-  const position = phase.isRollingBack ? "A rollback has begun, and is not finished." : POSITIONS[phase.name];
-  const { holder, time = "" } = history.at(-1) ?? {};
+  const { phase, rollback, isOnRaft } = currentState(history);
+  const position = rollback.isUnderWay ? "A rollback has begun, and is not finished." : POSITIONS[phase.name];
+  const { holder, time = "" } = recordsOf(history).last ?? {};
   const lastRun = clean(`${String(holder).split(/[#/]/)[0]} at ${time.slice(0, 19).replace("T", " ")} UTC`);
   // A key file on this machine overrides the stored way of unsealing, and `init` has already printed the result.
   const changed = changedSettings(migration)
@@ -61,7 +62,7 @@ export function adoptionLines(migration: FoundMigration, isTrusted: boolean = fa
       phase.name !== "landed" &&
       `Stage land commits to Git. Before that stage, complete the key ${configKey("git")} in the config file.`,
     settings.snapshot?.from === "file" &&
-      !phase.isOnRaft &&
+      !isOnRaft &&
       "This migration restores a snapshot file. Get that file, and put its path into the config key snapshot.file.",
   ];
   return [
@@ -101,7 +102,7 @@ export async function nextLines(
   const { diagnosis } = status;
   const lacksOnlyKey =
     diagnosis.needsNoRun === true &&
-    !phaseIn(facts).isRollingBack &&
+    !migrationIn(facts).rollback.isUnderWay &&
     unsealMethodIn(facts, config) !== "itself";
   const mayRun = lease !== undefined && isHeld(lease, Date.parse(facts.takenAt));
   return [

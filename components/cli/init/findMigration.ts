@@ -1,18 +1,20 @@
 // Finds a migration that somebody else has begun, and the settings with which `init` adopts it.
-import { currentEntries, isEntryOf, isOfMigration, type JournalEntry } from "../../cluster/journal.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import { STAGES } from "../../config/configSchema.ts";
 import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
 import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig.ts";
-import { recordedNodeCount } from "../../run/growth.ts";
+import { recordedNodeCount } from "../../run/state/growth.ts";
 import { methodOfSteps, settingsOfPlan } from "../../gate/derived/journalSettings.ts";
 import { findServers, type FoundServer } from "../../gate/read/server/findServers.ts";
 import { pausedDelivery } from "../../release/detectDelivery.ts";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
+import { currentState } from "../../run/state/deriveState.ts";
 import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { clean } from "../../text/text.ts";
-import { isFollowerStep, ordinalOf } from "../../cluster/stepIds.ts";
+import { ordinalOf, FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
+import { lastMigration } from "../../run/state/history.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
 
 export interface FoundMigration {
   /** All entries of the journal, also those from before a rollback. */
@@ -44,20 +46,19 @@ export async function findMigration(
     readSettings(kube, namespace),
   ]);
   const history = run?.entries ?? [];
-  const last = history.findLastIndex(isOfMigration);
-  if (last < 0 || history.slice(last).some(isEntryOf("rollback-flux", "done", "found"))) return undefined;
+  const last = lastMigration(history);
+  if (last === undefined) return undefined;
   if (stored?.settings?.release === release)
     return { history, settings: withoutReleasePlace(stored.settings) };
   // An older journal may show no release. If a namespace's only server is not on Raft, its old Helm values have returned.
-  const { isOnRaft, isRollingBack } = phaseOf(currentEntries(history));
+  const { isOnRaft, rollback } = currentState(history);
   const contradicts =
-    history[last]?.release === undefined && isOnRaft && !isRollingBack && detected.raftConfig === undefined;
+    last.release === undefined && isOnRaft && !rollback.isUnderWay && detected.raftConfig === undefined;
   if (contradicts && (await findServers(kube, namespace)).some((one) => one.release !== release))
     return undefined;
-  const entries = currentEntries(history.slice(0, last + 1));
-  const derived = deriveSettings(entries, detected);
+  const derived = deriveSettings(last.state, detected);
   const likely = derived.delivery ?? detected.delivery;
-  const isPaused = other === undefined && entries.some(isEntryOf("pause", "done", "found"));
+  const isPaused = other === undefined && last.state.step("pause").hasPassed;
   const delivery = isPaused ? await pausedDelivery(kube, namespace, likely) : likely;
   return {
     history,
@@ -75,11 +76,11 @@ function withoutReleasePlace({ helmRelease, ...settings }: Settings): Settings {
   return { ...settings, ...(dependency !== undefined && { helmRelease: { dependency } }) };
 }
 
-function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: Detected): Partial<Settings> {
+function deriveSettings(migration: MigrationState, { raftConfig, tls }: Detected): Partial<Settings> {
   const passedSteps = STAGES.map((stage) => `passed-${stage}` as const);
-  const planned = settingsOfPlan(entries.findLast(isEntryOf(passedSteps, "done")));
+  const planned = settingsOfPlan(migration.step(passedSteps).result);
   const method =
-    MIGRATION_METHODS[methodOfSteps(entries) ?? planned.method ?? (raftConfig ? "none" : "migrate")];
+    MIGRATION_METHODS[methodOfSteps(migration) ?? planned.method ?? (raftConfig ? "none" : "migrate")];
   // The Raft config that the cutover has written is newer than the plan of stage backup.
   const written = method.fromFileStorage ? raftConfig : undefined;
   const valuesOf = (name: string): string[] =>
@@ -91,8 +92,8 @@ function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: D
   const joins = valuesOf("leader_api_addr").length;
   // The config of a single node names three nodes, too.
   const isAlone = joins === 3 && planned.replicas === 1;
-  const nodes = recordedNodeCount(entries) ?? (joins === 0 || isAlone ? planned.replicas : joins);
-  const lastFollower = Math.max(...entries.map(({ step }) => (isFollowerStep(step) ? ordinalOf(step) : 0)));
+  const nodes = recordedNodeCount(migration) ?? (joins === 0 || isAlone ? planned.replicas : joins);
+  const lastFollower = Math.max(0, ...migration.step(FOLLOWER_STEPS).all.map(({ step }) => ordinalOf(step)));
   return validSettings({
     delivery: planned.delivery,
     carry: method.fromSnapshotFile ? "restore" : method.name,

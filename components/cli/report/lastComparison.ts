@@ -1,5 +1,5 @@
 // Builds the last lines of a run and of a report from the journal. They contain no message of a step.
-import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import type { EveryStep } from "../../cluster/stepFacts.ts";
 import { prose } from "../../text/prose.ts";
 import {
@@ -12,6 +12,7 @@ import {
 } from "../../run/comparisonLine.ts";
 import { verdictOfCutover, verdictOfRollback } from "./lossVerdict.ts";
 import { countDiscarded, findRollbacks, type Rollback } from "../../run/state/rollbacks.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 /** The steps that compare the content of the real server with an inventory. */
 export const COMPARISONS = [
@@ -58,16 +59,15 @@ export function runEnding(history: readonly JournalEntry[] | undefined, afterUpd
 }
 
 function migrationLines(entries: readonly JournalEntry[], when = ""): string[] {
-  const copied = lastDone(entries, "carry")?.observed.entries;
+  const { step } = recordsOf(entries);
+  const copied = step("carry").result?.observed.entries;
   // An entry with a note is from a step that had nothing to compare.
-  const skipped = entries
-    .filter(isEntryOf(COMPARISONS))
+  const skipped = entries.filter(isEntryOf(COMPARISONS))
     .filter(({ observed }) => observed.note !== undefined);
-  const compared = entries
-    .filter(isEntryOf(COMPARISONS))
-    .findLast(({ step }) => !skipped.some((one) => one.step === step));
+  const compared = entries.filter(isEntryOf(COMPARISONS))
+    .findLast((entry) => !skipped.some((one) => one.step === entry.step));
   // A store that was reseeded, or restored from a file, is compared with its own first inventory.
-  const isNewStore = entries.some(isEntryOf(["inventory-reseeded", "inventory-restored"]));
+  const isNewStore = step(["inventory-reseeded", "inventory-restored"]).hasRun;
   const basis = [isNewStore && "of the new store", when].filter(Boolean).join(" ");
   if (typeof copied === "number")
     return copyLines("Copied", copied, compared, basis, verdictOfCutover(entries));

@@ -1,27 +1,30 @@
 // Decides whether "0 lost" may follow the count of a verified copy. Equal bytes are not enough for that: each entry whose name
 // could change must also open, and the issuer of identity tokens must have been written again.
-import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
 import { pendingIssuers } from "../../run/state/issuerRecord.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 const WITHOUT_ISSUER = ", but the issuer of identity tokens has not been restored yet";
 const UNKNOWN_ISSUER = ", but it is not known whether the issuer of identity tokens has arrived";
 
 /** Returns the end of the sentence "Copied and verified 75 storage entries", without its full stop. */
 export function verdictOfCutover(entries: readonly JournalEntry[]): string {
-  if (pendingIssuers(entries) !== undefined) return WITHOUT_ISSUER;
-  const trials = entries.filter(isEntryOf(["trial", "trial-cutover"], "done"));
+  const { step } = recordsOf(entries);
+  if (pendingIssuers({ entries }) !== undefined) return WITHOUT_ISSUER;
+  const trials = step(["trial", "trial-cutover"]).results;
   const proof = trials.findLast(({ observed }) => observed.opened !== undefined)?.observed;
   if (proof === undefined)
     return ", but it is not proven that they all open on Raft, because an earlier release ran the trial. The changelog says what to check";
-  if (!entries.some(isEntryOf(["restore-issuer", "compare-cutover"], "done"))) return UNKNOWN_ISSUER;
-  const issuer = lastDone(entries, "restore-issuer")?.observed;
+  if (!step(["restore-issuer", "compare-cutover"]).isDone) return UNKNOWN_ISSUER;
+  const issuer = step("restore-issuer").result?.observed;
   return issuer?.isUnchecked === true ? UNKNOWN_ISSUER : lost((proof.givenUp ?? 0) + (issuer?.givenUp ?? 0));
 }
 
 /** Does the same for a rollback that keeps every write. */
 export function verdictOfRollback(entries: readonly JournalEntry[]): string {
-  if (pendingIssuers(entries) !== undefined) return WITHOUT_ISSUER;
-  const issuer = lastDone(entries, "rollback-issuer")?.observed;
+  const { step } = recordsOf(entries);
+  if (pendingIssuers({ entries }) !== undefined) return WITHOUT_ISSUER;
+  const issuer = step("rollback-issuer").result?.observed;
   return issuer?.isUnchecked === true ? UNKNOWN_ISSUER : lost(issuer?.givenUp ?? 0);
 }
 

@@ -1,6 +1,6 @@
 // Builds the report of a real migration from its journal. The report avoids the messages and other free text
 // of journal entries, because they may contain the name of a secret. It uses counts, digests and times.
-import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { commandLine, docsPath } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { migrationMethod } from "../../config/migrationMethod.ts";
@@ -31,8 +31,10 @@ import type { ReportBlock, ReportDocument, ReportTable } from "./document.ts";
 import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison.ts";
 import { findOutages, type Outage, NOT_RECORDED } from "../../run/state/outages.ts";
 import { countDiscarded, findRollbacks, type Rollback } from "../../run/state/rollbacks.ts";
-import { isEndOf } from "../../run/state/deriveState.ts";
+import { isEndOf, currentState } from "../../run/state/deriveState.ts";
 import { awaitedMerge } from "../../gate/status/advice.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 /** The Kubernetes objects of one kind that the program created, and that still exist. */
 export interface Leftover {
@@ -73,7 +75,7 @@ const ENTRY_KIND_LABELS = {
 /** Builds the report from data that has already been read. It does no I/O. */
 export function buildMigrationReport(data: MigrationData): ReportDocument {
   const { status, config, history, leftovers } = data;
-  const journal = currentEntries(history);
+  const migration = currentState(history);
   const { served } = status.clients;
   const { accepted } = config.inventory;
   const passed = status.stages.filter(({ state }) => state === "passed");
@@ -88,8 +90,8 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
   const progress = isComplete ? "complete" : "not complete";
   const verdict =
     rollback === undefined ? progress : rollback.ended ? "rolled back" : "rollback not finished";
-  const carryEntry = lastDone(journal, "carry");
-  const keepsFiles = carryEntry !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
+  const carryEntry = migration.step("carry").result;
+  const keepsFiles = carryEntry !== undefined && !migration.step("cleanup-file-data").isDone;
   return {
     title: `OpenBao's migration to Raft: ${targetLine(status)}`,
     verdict: served === false ? "not available" : verdict,
@@ -100,7 +102,7 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
             [`${passed.length} of ${status.stages.length}`, "stages passed"],
             ...outageTiles(outages),
             [formatCount(carryEntry?.observed.entries), "storage entries copied and verified"],
-            comparisonTile(journal),
+            comparisonTile(migration.entries),
             [String(status.servers.filter(isServingRaft).length), "servers unsealed on Raft"],
           ]
         : [[rollback.mode, "mode of the rollback"], ...outageTiles(outages), ...dataTiles(rollback, history)],
@@ -125,14 +127,14 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
           version,
         ]),
       },
-      versionTable(status, journal),
+      versionTable(status, migration),
       {
         title: "Stages",
         head: ["Stage", "State", "Passed (UTC)", "By"],
         rows: status.stages.map(({ stage, state }) => {
           const isPassed = isEndOf(stage);
           const undone = rollback?.ended && state === "to do" ? rollback.attempt.find(isPassed) : undefined;
-          const entry = journal.find(isPassed) ?? undone;
+          const entry = migration.entries.find(isPassed) ?? undone;
           return [
             stage,
             undone ? "passed, then rolled back" : state,
@@ -193,7 +195,7 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
         rows: history.map((entry) => [
           formatTime(entry.time),
           entry.step,
-          awaitedMerge([entry]) ? "waited for the merge" : (ENTRY_KIND_LABELS[entry.beat] ?? ""),
+          awaitedMerge({ last: entry }) ? "waited for the merge" : (ENTRY_KIND_LABELS[entry.beat] ?? ""),
           formatAuthor(entry),
           entry.programVersion ?? "before 1.0.0",
         ]),
@@ -211,8 +213,8 @@ function taskList({ status, tasks = [] }: MigrationData): Pick<ReportDocument, "
 }
 
 /** An upgrade after stage land changes both versions, so the journal has those of the migration. */
-function versionTable({ servers, chart }: Status, journal: readonly JournalEntry[]): ReportTable {
-  const migrated = journal.filter(isEntryOf(["inventory-backup", "inventory-cutover", "ending"], "done"));
+function versionTable({ servers, chart }: Status, migration: MigrationState): ReportTable {
+  const migrated = migration.step(["inventory-backup", "inventory-cutover", "ending"]).results;
   const version = migrated.findLast(({ observed }) => observed.version !== undefined)?.observed.version;
   const running = [...new Set(servers.flatMap((server) => server.version ?? []))].sort(compareVersions);
   return {
@@ -221,7 +223,7 @@ function versionTable({ servers, chart }: Status, journal: readonly JournalEntry
     rows: [
       ...(version === undefined
         ? []
-        : [["During the migration", version, lastDone(journal, "ending")?.observed.chart ?? "not recorded"]]),
+        : [["During the migration", version, migration.step("ending").result?.observed.chart ?? "not recorded"]]),
       ["Now", running.join(", ") || "not known", chart?.version ?? "not known"],
     ],
   };
@@ -239,7 +241,7 @@ function dutyTables(status: Status): ReportTable[] {
 function differenceTables({ status, config, history, cache = "not-set" }: MigrationData): ReportTable[] {
   const isAhead = status.servers.some(({ storage }) => storage === "file");
   const isAdded = isAhead && cache === "not-set" && !config.keepCache;
-  const affected = recordedMounts(currentEntries(history)) ?? {};
+  const affected = recordedMounts(currentState(history)) ?? {};
   const rows = listDifferences(
     affected,
     isAdded ? "added" : cache,
@@ -339,11 +341,12 @@ function verificationTable(history: readonly JournalEntry[]): ReportTable {
 }
 
 function describeVerification(entry: JournalEntry): string | undefined {
-  const entries = [entry];
-  const [carry, restore] = [lastDone(entries, "carry")?.observed, lastDone(entries, "restore")?.observed];
-  const drill = lastDone(entries, "failover-drill")?.observed;
-  const restart = lastDone(entries, "restart-nodes")?.observed;
-  const compared = entries.find(isEntryOf(COMPARISONS, "done"))?.observed;
+  const records = recordsOf([entry]);
+  const { step } = records;
+  const [carry, restore] = [step("carry").result?.observed, step("restore").result?.observed];
+  const drill = step("failover-drill").result?.observed;
+  const restart = step("restart-nodes").result?.observed;
+  const compared = step(COMPARISONS).results[0]?.observed;
   if (carry)
     return `${formatCount(carry.entries)} storage entries are identical on Raft and in file storage; SHA-256 of their list: ${carry.manifest}`;
   if (restore) return `restored the snapshot with SHA-256 ${restore.sha256}`;
@@ -351,41 +354,41 @@ function describeVerification(entry: JournalEntry): string | undefined {
   if (restart?.whyNotRestarted !== undefined)
     return `servers restarted and unsealed: ${formatCount(restart.restarted)} of ${formatCount(restart.nodes)}. ${restart.whyNotRestarted}`;
   if (restart) return `servers restarted and unsealed: ${formatCount(restart.restarted)}`;
-  const sealedFollower = lastDone(entries, "follower-1")?.observed.sealedFollower;
+  const sealedFollower = step("follower-1").result?.observed.sealedFollower;
   if (sealedFollower === "no-traffic") return "the Services sent no client to a sealed follower";
   if (sealedFollower === "gets-traffic") return "a Service sends clients to a sealed follower";
-  const copiedBack = lastDone(entries, "rollback-swap")?.observed.kept;
+  const copiedBack = step("rollback-swap").result?.observed.kept;
   if (copiedBack !== undefined)
     return `${formatCount(copiedBack)} storage entries copied from Raft to file storage, and verified`;
-  if (lastDone(entries, "rollback-trial")?.observed.equal !== undefined)
+  if (step("rollback-trial").result?.observed.equal !== undefined)
     return "a trial copy was migrated back to file storage, unsealed twice, and its content was compared";
   if (compared?.note !== undefined && compared.equal === undefined)
     return entry.step === "compare-verify" ? undefined : "the content could not be compared";
   if (compared) {
-    const isOld = lastDone(entries, "rollback-compare")?.observed.fileDataAsOf !== undefined;
+    const isOld = step("rollback-compare").result?.observed.fileDataAsOf !== undefined;
     const sentence =
       comparisonSentence(compared, isOld ? "from before the cutover" : "") ?? "The counts are not known";
     return `${sentence}. ${notComparedSentence(compared) ?? ""}`.trim();
   }
-  const file = lastDone(entries, "backup-file")?.observed;
+  const file = step("backup-file").result?.observed;
   if (file)
     return `the file storage was backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
-  const snapshot = lastVerifiedSnapshot(entries)?.observed;
+  const snapshot = lastVerifiedSnapshot(records)?.observed;
   if (snapshot)
     return `a snapshot was restored, with ${formatCount(snapshot.equal)} items equal; its SHA-256: ${snapshot.sha256}`;
-  const obstacles = lastDone(entries, "ending")?.observed.obstacles;
+  const obstacles = step("ending").result?.observed.obstacles;
   if (obstacles) return `obstacles to an upgrade to OpenBao 2.7: ${obstacles.join("; ") || "none known"}`;
-  const { opened, givenUp = 0 } = entries.find(isEntryOf(["trial", "trial-cutover"], "done"))?.observed ?? {};
+  const { opened, givenUp = 0 } = step(["trial", "trial-cutover"]).results[0]?.observed ?? {};
   const proof = opened === undefined ? undefined : entryProofSentence({ opened, givenUp });
-  if (lastDone(entries, "trial"))
+  if (step("trial").result)
     return `a trial copy was migrated to Raft, unsealed twice, and its content was compared${proof === undefined ? "" : `. ${proof}`}`;
   if (proof !== undefined) return proof;
   const { hasArrived, gapSeconds } =
-    entries.find(isEntryOf(["issuer-record", "rollback-issuer-record"]))?.observed ?? {};
+    step(["issuer-record", "rollback-issuer-record"]).all[0]?.observed ?? {};
   if (hasArrived === true)
     return `the issuer of identity tokens has arrived${gapSeconds === undefined ? "" : `, and was missing for at most ${gapSeconds} s`}`;
   return (
-    lastDone(entries, "zero-drift") &&
+    step("zero-drift").result &&
     "the running release matches the Helm values that stage land made permanent"
   );
 }

@@ -4,7 +4,7 @@ import { diagnose } from "../../gate/diagnosis/diagnosis.ts";
 import { nextStartOf } from "../../gate/diagnosis/nextStart.ts";
 import { keepsOtherVersion, knownVoters, needsRaftValues } from "../../gate/diagnosis/oldValues.ts";
 import { mayReplace } from "../../gate/diagnosis/replacePod.ts";
-import { isBackOnFileStorage, phaseIn, pod0 } from "../../gate/derived/progress.ts";
+import { pod0, migrationIn, isBackOnOldStore } from "../../gate/derived/progress.ts";
 import { valueOr } from "../../gate/read/observed.ts";
 import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
@@ -65,13 +65,13 @@ export async function repair(command: CommandContext): Promise<number> {
 function requireRepairable(facts: StatusFacts, { config }: CommandContext): void {
   const unread = whyUnread(facts);
   if (unread !== undefined) throw new Error(unread);
-  const { name } = phaseIn(facts);
+  const { name } = migrationIn(facts).phase;
   if (name === "preparing" || name === "landed")
     throw new Refused("this program applies Helm values only from the cutover until stage land", "F72", [
       "The status shows what to do instead:",
       own("status"),
     ]);
-  if (isBackOnFileStorage(facts))
+  if (isBackOnOldStore(facts))
     throw new Refused(
       "the server has opened its file storage again, so Raft may lack the newest writes",
       "I1",
@@ -89,7 +89,7 @@ async function restore(
 ): Promise<void> {
   // A commit cannot undo an edit while the Argo CD Application is paused, not even before the switch to Raft.
   const isEdited =
-    phaseIn(facts).name === "paused" &&
+    migrationIn(facts).phase.name === "paused" &&
     valueOr(facts.application, undefined)?.isPaused === true &&
     nextStartOf(facts).opensStore === false;
   const hasOtherValues = isEdited || diagnose(facts, command.config).state === "old-values";

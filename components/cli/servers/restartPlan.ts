@@ -1,5 +1,4 @@
 // Decides whether the outdated pods may be replaced, and whether a snapshot is due first.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { clean } from "../../text/text.ts";
 import { docsPath, own } from "../../config/commands.ts";
@@ -18,6 +17,7 @@ import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } fro
 import { allowsRestart } from "../../gate/status/unfinished.ts";
 import { isKnownToBeOlder } from "../../text/version.ts";
 import { VALUES } from "../../chart/values.ts";
+import { migrationIn } from "../../gate/derived/progress.ts";
 
 const UNSAFE_CHANGE = "F111";
 
@@ -91,9 +91,8 @@ function snapshotOfUpgrade(
   image: string,
   remaining: readonly string[],
 ): string | undefined {
-  const journal: readonly JournalEntry[] = valueOr(facts.journal, []);
-  return journal
-    .filter(isEntryOf(SNAPSHOT_STEP, "done"))
+  const migration = migrationIn(facts);
+  return migration.step(SNAPSHOT_STEP).results
     .findLast(
       ({ observed: { image: tested, oldPods = [] } }) =>
         tested === image &&

@@ -4,7 +4,7 @@ import { stackConfig, stackName } from "../stackFile.ts";
 import { parseArguments, type Command } from "../terminal.ts";
 import { pendingServers, requireOperable } from "./unsealPlan.ts";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers.ts";
-import { phaseIn } from "../../gate/derived/progress.ts";
+import { migrationIn } from "../../gate/derived/progress.ts";
 import { docsPath, kubectl, own } from "../../config/commands.ts";
 import { UnprovenTarget } from "../../access/provenTarget.ts";
 import { LeaseHeld } from "../../cluster/lease.ts";
@@ -58,7 +58,7 @@ export async function unseal(command: CommandContext): Promise<number> {
       failWithOutlook(command, error, "unseal"),
     );
   command.log("Every server is unsealed, and OpenBao is available.");
-  if (phaseIn(facts).outage?.of === "cutover")
+  if (migrationIn(facts).outage?.of === "cutover")
     command.log("Stage cutover is not complete yet.", [
       "The status shows the command that continues it:",
       own("status"),

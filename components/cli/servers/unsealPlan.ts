@@ -1,20 +1,19 @@
 // Decides from the diagnosis which servers may get the unseal key now, and which are worth waiting for.
-import { isForward } from "../../cluster/journal.ts";
 import { own } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
 import { diagnose, needsKeyBeforeRun, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
 import type { Finding } from "../../gate/diagnosis/finding.ts";
 import { diagnosePod } from "../../gate/diagnosis/podDiagnosis.ts";
-import { sealIsChanging, pod0, followersHaveJoined, server0 } from "../../gate/derived/progress.ts";
+import { sealIsChanging, pod0, followersHaveJoined, server0, migrationIn } from "../../gate/derived/progress.ts";
 import { valueOr } from "../../gate/read/observed.ts";
 import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
-import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { unsealMethodIn } from "../../gate/derived/seal.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { isTransientFailure } from "../../openbao/requestFailure.ts";
 import { Refused } from "../../run/step.ts";
-import { isDone, phaseOf } from "../../run/state/deriveState.ts";
+import { isDone } from "../../run/state/migrationState.ts";
+import { repeatsForMoreNodes } from "../../run/state/growth.ts";
 
 /** The reasons of a waiting container which show that its start has already failed. */
 const FAILED_START = /BackOff|^InvalidImageName$|^ErrImageNeverPull$/;
@@ -147,13 +146,12 @@ function actionFor(
 
 /** While steps add or remove voters, a follower that is unsealed out of turn could cost the cluster its quorum. */
 function heldFollower(facts: StatusFacts, config: MigrationConfig, finding: Finding): Finding | undefined {
-  const journal = valueOr(facts.journal, []);
-  const { completed, isRollingBack } = phaseOf(journal, { replicas: config.replicas });
-  const isGrowing =
-    journal.some(isForward) && !isDone(completed, "replicas") && !followersHaveJoined(facts, config.replicas);
+  const migration = migrationIn(facts);
+  const hasAllNodes = isDone(migration.recorded.completed, "replicas") && !repeatsForMoreNodes("replicas", migration, config.replicas);
+  const isGrowing = migration.hasAnyStep && !hasAllNodes && !followersHaveJoined(facts, config.replicas);
   // A rollback that keeps writes has only taken the followers' votes before its stop, and they serve clients until then.
-  if (currentRollbackMode(journal) === "keep-writes" && needsKeyBeforeRun(facts)) return undefined;
-  const run = isRollingBack ? "the rollback" : isGrowing ? "stage replicas" : undefined;
+  if (migration.rollback.mode === "keep-writes" && needsKeyBeforeRun(facts)) return undefined;
+  const run = migration.rollback.isUnderWay ? "the rollback" : isGrowing ? "stage replicas" : undefined;
   if (run === undefined || leaderIn(facts) === undefined) return undefined;
   return {
     ...finding,

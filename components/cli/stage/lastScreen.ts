@@ -8,6 +8,7 @@ import { placeOf, type Status } from "../../gate/status/status.ts";
 import { dutyLines, staleReadsLines, statusLines } from "../../gate/status/statusText.ts";
 import type { Paint } from "../../text/prose.ts";
 import { runEnding } from "../report/lastComparison.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 interface EndedRun {
   /** The stage or the rollback. */
@@ -30,7 +31,7 @@ export function lastScreen(
   const { diagnosis, wayBack, duties } = status;
   const isWell = diagnosis.state === "available" && diagnosis.warning === undefined;
   // The step has just said how to push and merge, and the status would only repeat that.
-  if (isWaiting && isWell && awaitedMerge(history ?? []) !== undefined) {
+  if (isWaiting && isWell && awaitedMerge(recordsOf(history ?? [])) !== undefined) {
     const rollback = wayBack?.commands.length ? ", and you can still roll back" : "";
     return [paint("good", `There is no hurry: OpenBao is available${rollback}.`)];
   }

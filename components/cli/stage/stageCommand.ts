@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
 import { STAGES } from "../../config/configSchema.ts";
 import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
 import { VERBOSE } from "../../gate/report.ts";
@@ -28,7 +28,7 @@ import {
   recordUpdate,
   type StackLock,
 } from "./stackLock.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
+import { currentState } from "../../run/state/deriveState.ts";
 import { copyStatusOf } from "../../cluster/copyContainer.ts";
 import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths.ts";
@@ -122,7 +122,7 @@ export function createStageIo(
     if (!requestsRollback()) return false;
     // If the cluster cannot be read, the preflight gate reports that later.
     const history = (await liveHistory(folder, stack)) ?? [];
-    return isRolledBack(currentEntries(history), withNamedRollbackMode(stackConfig(folder, stack), history));
+    return isRolledBack(currentState(history), withNamedRollbackMode(stackConfig(folder, stack), history));
   };
   const configuredStage = () =>
     STAGES.find((one) => one === tryRead(() => stackValues(folder, stack)["stage"]));
@@ -187,8 +187,9 @@ export function createStageIo(
       if (isInterrupted) return false;
       const history = await liveHistory(folder, stack);
       if (history === undefined) return "unreadable";
-      if (phaseOf(currentEntries(history)).outage?.of !== "cutover") return false;
-      const hasTimedOut = history.slice(-1).some(isEntryOf("carry", "failed"));
+      const { outage, last, step } = currentState(history);
+      if (outage?.of !== "cutover") return false;
+      const hasTimedOut = step("carry").failures.at(-1) === last;
       if (!hasTimedOut && (await isCopying(folder, stack))) return "copying";
       // Clients are waiting, and the rollback's gate proves the target.
       const config = stackConfig(folder, stack);

@@ -1,15 +1,13 @@
 // Ends an outage without Pulumi. Its backend or its secrets provider may need the OpenBao that a run has stopped, and
 // the steps themselves need only the cluster.
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { migrationMethod } from "../../config/migrationMethod.ts";
 import { requestedRollbackMode, ROLLBACK_MODES } from "../../config/rollbackMode.ts";
-import { isStoppedByRun, phaseIn, pod0 } from "../../gate/derived/progress.ts";
+import { pod0, migrationIn } from "../../gate/derived/progress.ts";
 import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
 import { valueOr } from "../../gate/read/observed.ts";
 import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
 import { stepsForConfig } from "../../run/plan.ts";
-import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { Refused } from "../../run/step.ts";
 import type { StepRecord } from "../../run/stepRecord.ts";
 import { stepTitle } from "../../run/stepTitles.ts";
@@ -29,7 +27,7 @@ export function withSettings(
 
 /** Returns true if the user asks to leave a cutover in which the server has not become active on Raft. */
 function givesUpCutover(facts: StatusFacts, config: MigrationConfig): boolean {
-  return requestedRollbackMode(config) === "keep-writes" && phaseIn(facts).name === "switching";
+  return requestedRollbackMode(config) === "keep-writes" && migrationIn(facts).phase.name === "switching";
 }
 
 function isAnyUnsealed({ servers }: StatusFacts): boolean {
@@ -37,15 +35,15 @@ function isAnyUnsealed({ servers }: StatusFacts): boolean {
 }
 
 /** Returns true if OpenBao is known to be down while the journal has an open outage. */
-function isDown(facts: StatusFacts, config: MigrationConfig): boolean {
-  if (whyUnread(facts) !== undefined || phaseIn(facts).outage === undefined) return false;
+function isKnownToBeDown(facts: StatusFacts, config: MigrationConfig): boolean {
+  if (whyUnread(facts) !== undefined || migrationIn(facts).outage === undefined) return false;
   // An unsealed server may be about to lead, so only a user who gives up on it may have it stopped.
   return diagnose(facts, config).served === false && (!isAnyUnsealed(facts) || givesUpCutover(facts, config));
 }
 
 /** Returns true if an unseal has not made the server on Raft active, so that another one is no way out. */
 function hasUnsealFailed(facts: StatusFacts, { failsSetup }: Diagnosis): boolean {
-  const isRecorded = valueOr(facts.journal, []).some(isEntryOf("unseal-0", "failed"));
+  const isRecorded = migrationIn(facts).step("unseal-0").failures.length > 0;
   return isRecorded || failsSetup === true || pod0(facts)?.hasRestarted === true || isAnyUnsealed(facts);
 }
 
@@ -63,21 +61,21 @@ export function stepsThatEndOutage(
   const diagnosis = diagnose(facts, config);
   const { state, served, acceptsKey, needsNoRun } = diagnosis;
   const leavesRaft = isUndo || (givesUpCutover(facts, config) && hasUnsealFailed(facts, diagnosis));
-  const { isRollingBack, outage } = phaseIn(facts);
+  const { rollback, outage, isStoppedByRun } = migrationIn(facts);
   // A step that began to stop the server may have changed nothing. The server is then only sealed or restarting.
   const isSwitched = outage?.of === "cutover" && valueOr(facts.renderedStorage, undefined) !== "file";
-  const isStopped = state === "stopped" && (isStoppedByRun(facts) || isSwitched);
+  const isStopped = state === "stopped" && (isStoppedByRun || isSwitched);
   const pod = pod0(facts);
   const isStuck = pod?.node === "" || /Err|Image/.test(pod?.waitingFor ?? "");
-  const isOwn = isStopped && isDown(facts, config) && (leavesRaft || isStuck || !needsNoRun);
+  const isOwn = isStopped && isKnownToBeDown(facts, config) && (leavesRaft || isStuck || !needsNoRun);
   if (served !== false) return undefined;
   if (acceptsKey && !(isOwn && leavesRaft)) return "unseal";
-  if (!isOwn) return isRollingBack ? [] : undefined;
+  if (!isOwn) return rollback.isUnderWay ? [] : undefined;
   const mode = requestedRollbackMode(config);
   const isAllowed =
     mode === undefined
-      ? !isRollingBack && migrationMethod(config).fromFileStorage
-      : mode === (isRollingBack ? currentRollbackMode(valueOr(facts.journal, [])) : "keep-writes");
+      ? !rollback.isUnderWay && migrationMethod(config).fromFileStorage
+      : mode === (rollback.isUnderWay ? rollback.mode : "keep-writes");
   const steps = stepsForConfig(config);
   const ends = mode === undefined ? ["stop", "unseal-0"] : ["rollback-begin", "rollback-unseal"];
   const [first = -1, last = -1] = ends.map((end) => steps.findIndex(({ id }) => id === end));
@@ -90,7 +88,7 @@ export async function endOutage(
   steps: readonly StepRecord[],
 ): Promise<number> {
   const assertDown = (outcome: string) => async (): Promise<void> => {
-    if (!isDown(await command.readFacts(), command.config))
+    if (!isKnownToBeDown(await command.readFacts(), command.config))
       throw new Refused(`OpenBao is no longer known to be down, so ${outcome}`, "F64");
   };
   await assertDown("no step was run")();

@@ -1,15 +1,13 @@
 // Builds the summary that the `stage` command shows before it asks for confirmation: what the
 // run will do, the expected outage, and whether a rollback is possible.
-import { lastDone } from "../../cluster/journal.ts";
 import { clean } from "../../text/text.ts";
 import { docsPath } from "../../config/commands.ts";
 import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
 import { deliveryInfo } from "../../release/deliveryInfo.ts";
 import type { ClusterState } from "../read/clusterState.ts";
-import { valueOr } from "../read/observed.ts";
-import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth.ts";
+import { recordedNodeCount, repeatsForMoreNodes } from "../../run/state/growth.ts";
 import { otherFileLines } from "../../run/otherFiles.ts";
-import { hasLanded, hasStopped } from "../derived/progress.ts";
+import { hasLanded, hasStopped, migrationIn } from "../derived/progress.ts";
 import { awaitedMerge } from "../status/advice.ts";
 import { nodesToRestart } from "../derived/seal.ts";
 import { prose } from "../../text/prose.ts";
@@ -44,10 +42,10 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
     return { lines: [...lines, ...unproven, ...rollbackValuesRow(state, config)], question };
   }
   const due = dueStages(state, config);
-  const journal = valueOr(state.journal, []);
+  const migration = migrationIn(state);
   const stops = stopsServer(state, ofRun);
   const asksAgain = !stops && stopsServer(state, config);
-  const cleans = config.cleanup !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
+  const cleans = config.cleanup !== undefined && !migration.step("cleanup-file-data").isDone;
   const sentences = [
     ...due.map((stage) =>
       stage === "cutover" && hasStopped(state)
@@ -111,13 +109,13 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
     : makesNewKeys
       ? "starts an EMPTY store with new keys"
       : `restores ${fromSnapshotFile ? "the snapshot file" : "its last snapshot"} into a new store`;
-  const journal = valueOr(state.journal, []);
+  const migration = migrationIn(state);
   const restarted = nodesToRestart(state, config);
   const restarts =
     restarted === undefined ? "compares the content on the new leader" : `restarts ${restarted} once`;
-  if (stage === "verify" && repeatsForMoreNodes(stage, journal, replicas))
+  if (stage === "verify" && repeatsForMoreNodes(stage, migration, replicas))
     return `tests a failover, and ${restarts}`;
-  const added = replicas - (recordedNodeCount(journal) ?? 1);
+  const added = replicas - (recordedNodeCount(migration) ?? 1);
   const keeps = deliveryInfo(config).userAppliesValues
     ? "verifies the objects that your tool has applied"
     : git === undefined
@@ -135,7 +133,7 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
       : `stops ${release}-0, and ${data}`,
     replicas: added < 1 ? "adds no node" : `adds ${added} nodes, one at a time`,
     verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and ${restarts}${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and verifies that snapshot`}`,
-    land: awaitedMerge(journal)
+    land: awaitedMerge(migration)
       ? "resumes what is paused, if it finds the new Helm values in Git"
       : `${keeps}, and resumes what is paused`,
     harden: "changes the seal or the root token, as set in the config key harden",

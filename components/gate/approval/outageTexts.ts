@@ -4,7 +4,7 @@ import type { MigrationConfig, Stage } from "../../config/configSchema.ts";
 import { describeExpectedOutage, distanceSeconds, measuredStore } from "../../run/expectedOutage.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
-import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../derived/progress.ts";
+import { hasLeftOldStore, hasStopped, migrationIn, recordsIn } from "../derived/progress.ts";
 import { sealOf, unsealMethodIn, unsealRounds } from "../derived/seal.ts";
 import { whyNodeRestarts } from "../derived/raftSource.ts";
 import { startDelays } from "../derived/startDelays.ts";
@@ -24,7 +24,7 @@ export function describeVolumeMove({ volumes }: ClusterState): string | undefine
  */
 function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
   const { journal, method, roundTripMs } = state;
-  const store = method.fromFileStorage ? measuredStore(valueOr(journal, [])) : undefined;
+  const store = method.fromFileStorage ? measuredStore(recordsIn(journal)) : undefined;
   if (store === undefined) return "from when the server stops until the data is on Raft";
   const task = unsealMethodIn(state, config) === "secret" ? "unseal" : "watch";
   const distance = distanceSeconds(roundTripMs, whyMachineIsNeeded(state) === undefined ? task : "run-job");
@@ -61,7 +61,7 @@ export function describeConnection(state: ClusterState, config: MigrationConfig)
 
 export function describeOutage(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string {
   const people = describeKeyHolderNeed(state, config, ", then until it is unsealed by ");
-  if (due.includes("cutover") && !state.method.keepsStore && !servesOnRaft(state)) {
+  if (due.includes("cutover") && !state.method.keepsStore && !migrationIn(state).isUnsealedOnRaft) {
     if (hasStopped(state)) return "the outage has already begun, and this run ends it";
     const restart = due.includes("verify") && config.replicas === 1;
     return `${estimatedOutage(state, config)}${people}${restart ? "; and again while stage verify restarts the only node" : ""}`;
@@ -94,14 +94,6 @@ export function describeFailover(
     : `${loss}. Clients of Service ${activeService(config.release)} do not`;
 }
 
-/**
- * Returns true if the first server is unsealed on Raft, which means that the outage of the cutover is over.
- * It does not matter who unsealed it.
- */
-function servesOnRaft(state: ClusterState): boolean {
-  return isDataMigrated(state) && server0(state)?.seal.sealed === false;
-}
-
 export function describeKeyHolderNeed(state: ClusterState, config: MigrationConfig, before: string): string {
   if (unsealMethodIn(state, config) !== "people") return "";
   return `${before}${sealOf(state)?.threshold || "the"} key holders`;
@@ -115,7 +107,7 @@ export function describeUnsealRounds(
   if (unsealMethodIn(state, config) !== "people") return undefined;
   const left = dueStages(state, { ...config, stage: "land" });
   const rounds = unsealRounds(state, config).filter(
-    ({ stage }) => stage !== "cutover" || !servesOnRaft(state),
+    ({ stage }) => stage !== "cutover" || !migrationIn(state).isUnsealedOnRaft,
   );
   const count = (stages: readonly Stage[]) => rounds.filter(({ stage }) => stages.includes(stage)).length;
   if (count(left) === 0) return undefined;

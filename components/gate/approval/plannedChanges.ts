@@ -16,7 +16,6 @@ import { readRelease } from "../../release/releaseReader.ts";
 import { raftLayer, readSetNodeId } from "../../release/values/raftLayer.ts";
 import { raftTarget, sourceConfig } from "../../release/values/raftTarget.ts";
 import type { ClusterState } from "../read/clusterState.ts";
-import { valueOr } from "../read/observed.ts";
 import { addedServiceValues } from "../../release/values/serviceValues.ts";
 import { plannedServiceValues } from "../derived/servicePlan.ts";
 import { getsClusterValues, isStandalone } from "../derived/raftSource.ts";
@@ -24,6 +23,7 @@ import { storeFactsIn } from "./raftDifferences.ts";
 import { OWNED_VALUES } from "../../chart/modes.ts";
 import { VALUES } from "../../chart/values.ts";
 import { dueStages } from "./dueStages.ts";
+import { migrationIn } from "../derived/progress.ts";
 
 const STANDBY_READS_REASON = "    Without disable_standby_reads, clients of a standby can get old data.";
 const INITIALIZE_REMOVED = [
@@ -101,7 +101,7 @@ export async function readChanges(
 /** These values are also added after stage replicas has passed, if something stood in their way until now. */
 function serviceChanges(state: ClusterState, config: MigrationConfig): string[] {
   if (config.rollback || !reaches(config.stage, "replicas")) return [];
-  const added = addedServiceValues(valueOr(state.journal, []));
+  const added = addedServiceValues(migrationIn(state));
   const lines = plannedServiceValues(state, config)
     .filter((value) => !added.includes(value))
     .map((value) => `  ${value}: true -> false in stage replicas`);

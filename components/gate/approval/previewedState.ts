@@ -4,6 +4,7 @@ import type { Gate } from "../evaluate.ts";
 import type { Observed } from "../read/observed.ts";
 import { clean } from "../../text/text.ts";
 import { planPartsOf } from "../derived/planParts.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 /** The facts that a preview saw, by name. Each value is a short text that contains no secret. */
 export type PreviewedState = Readonly<Record<string, string>>;
@@ -34,7 +35,7 @@ export function previewedState({ state, config, report, observed }: Gate): Previ
     }),
     "network policies": describeObserved(state.policies, digest),
     "Cilium policies": describeObserved(state.ciliumPolicies, digest),
-    journal: describeObserved(state.journal, (entries) => `${entries.length} entries`),
+    journal: describeObserved(state.journal, (entries) => `${recordsOf(entries).count} entries`),
     "run id": describeObserved(state.runId, (id) => id ?? "none"),
     rehearsal: describeObserved(state.rehearsal, digest),
     checkout: describeObserved(state.checkout, (one) =>

@@ -9,7 +9,7 @@ import {
   type Difference,
 } from "../../openbao/differences/differences.ts";
 import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFacts.ts";
-import { hasLeftOldStore, server0 } from "../derived/progress.ts";
+import { hasLeftOldStore, server0, recordsIn } from "../derived/progress.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { known, valueOr, type Observed } from "../read/observed.ts";
 import { COLUMNS, prose } from "../../text/prose.ts";
@@ -18,7 +18,7 @@ import { COLUMNS, prose } from "../../text/prose.ts";
 export function storeFactsIn(state: ClusterState): StoreFacts {
   const { journal, affectedMounts, method } = state;
   const version = server0(state)?.seal.version;
-  const facts = storeFacts(valueOr(journal, []), valueOr(affectedMounts, undefined), version);
+  const facts = storeFacts(recordsIn(journal), valueOr(affectedMounts, undefined), version);
   return { ...facts, keepsStore: method.keepsStore };
 }
 
@@ -29,7 +29,7 @@ export function differencesAhead(
 ): Observed<readonly Difference[]> {
   const { affectedMounts, journal, serverConfig, release, method } = state;
   if (config.rollback || hasLeftOldStore(state)) return known([]);
-  const affected = valueOr(affectedMounts, undefined) ?? recordedMounts(valueOr(journal, []));
+  const affected = valueOr(affectedMounts, undefined) ?? recordedMounts(recordsIn(journal));
   if (affected === undefined) return affectedMounts.known ? known([]) : affectedMounts;
   const cache = valueOr(serverConfig, undefined)?.cache ?? "not-set";
   const writesConfig = !method.startsEmpty || valueOr(release, undefined)?.mode !== "raft";

@@ -1,20 +1,19 @@
 // Describes what a rollback will do, how long its outage takes, and what is lost.
-import { lastDone } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { distanceSeconds, expectedRollbackSeconds } from "../../run/expectedOutage.ts";
-import { formatAge, rollbackState } from "../../run/state/rollbackProgress.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
-import { isDataMigrated, server0 } from "../derived/progress.ts";
+import { isDataMigrated, server0, migrationIn } from "../derived/progress.ts";
 import { unsealMethodIn } from "../derived/seal.ts";
 import { prose } from "../../text/prose.ts";
 import { activePod } from "../read/server/readServers.ts";
 import { startDelays } from "../derived/startDelays.ts";
 import { briefingRow, type Briefing } from "./briefingRow.ts";
 import { describeKeyHolderNeed, describeVolumeMove } from "./outageTexts.ts";
+import { formatAge } from "../../run/rollbackRefusals.ts";
 
 export function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefing {
-  const { fileDataAsOf } = rollbackState(valueOr(state.journal, []));
+  const { lastWrittenAt } = migrationIn(state).oldStore;
   const first = `${config.release}-0`;
   const unsealed = `until that server is unsealed${describeKeyHolderNeed(state, config, " by ")}`;
   if (config.rollback === "one-node") {
@@ -35,7 +34,7 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
     ];
     return { lines, question: "Roll back to one node on" };
   }
-  if (fileDataAsOf === undefined || server0(state)?.seal.storageType === "file") {
+  if (lastWrittenAt === undefined || server0(state)?.seal.storageType === "file") {
     const lines = prose(
       "The rollback undoes what the migration has changed so far. The server runs on file storage, and is not stopped.",
     );
@@ -45,7 +44,7 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
     const lines = [
       ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
       ...briefingRow("Outage", [unsealed, describeVolumeMove(state)].filter(Boolean).join("; ")),
-      ...briefingRow("LOST", `every write since ${formatAge(fileDataAsOf, new Date(state.takenAt))}`),
+      ...briefingRow("LOST", `every write since ${formatAge(lastWrittenAt, new Date(state.takenAt))}`),
       ...briefingRow(
         "Not counted",
         "changes that the API does not show are lost, too: rotated and changed passwords, leases, tokens, AppRole secret ids and issued certificates. What was revoked on Raft becomes valid again, and a database whose password was rotated on Raft will reject the old one",
@@ -78,10 +77,10 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
 
 /** Returns the beginning of the sentence about the outage, or "" if nothing has been measured. */
 function estimatedRollback(state: ClusterState): string {
-  const journal = valueOr(state.journal, []);
+  const migration = migrationIn(state);
   const distance = distanceSeconds(state.roundTripMs, "run-job");
-  const seconds = expectedRollbackSeconds(journal, { ...startDelays(state), distance });
-  const isOwn = lastDone(journal, "rollback-trial")?.observed.extractMs !== undefined;
+  const seconds = expectedRollbackSeconds(migration, { ...startDelays(state), distance });
+  const isOwn = migration.step("rollback-trial").result?.observed.extractMs !== undefined;
   const basis = isOwn ? "by the rollback's last trial" : "if the store has not grown since the cutover";
   return seconds === undefined ? "" : `about ${seconds} s ${basis}: `;
 }

@@ -10,9 +10,8 @@ import {
   losesSettingInMerge,
 } from "../../openbao/config/standbyReads.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
-import { isForward } from "../../cluster/journal.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
-import { hasLanded } from "../derived/progress.ts";
+import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { awaitsMigration, getsClusterValues } from "../derived/raftSource.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
@@ -47,12 +46,12 @@ export function staleReadsOf(
   const set = valueOr(facts.statefulSet, undefined);
   if (servers.length === 0 || set === undefined || !wantsCurrentReads(facts, config)) return undefined;
   // The migration of a single Raft node adds the setting itself, and restarts that node before it becomes a standby.
-  const isAhead = valueOr(facts.journal, []).some(isForward)
+  const isAhead = migrationIn(facts).hasAnyStep
     ? getsClusterValues(facts)
     : awaitsMigration(facts, config);
   if (isAhead && !isLanding) return undefined;
   // The Helm values are the migration's until stage land. Users may delete the journal after that stage.
-  const mayChange = isLanding || hasLanded(facts) || !valueOr(facts.journal, []).some(isForward);
+  const mayChange = isLanding || hasLanded(facts) || !migrationIn(facts).hasAnyStep;
   const reading = servers.filter(({ answersReads }) => answersReads === true).map(({ pod }) => pod);
   const versions = servers.map(({ seal }) => seal.version);
   const change = neededChange(facts, config, tagOf(set.image) ?? versions[0]);

@@ -1,9 +1,8 @@
 // Gives a migration from file storage a backup on this machine, even if its config names none.
-import { lastDone } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
-import { hasLeftOldStore } from "./progress.ts";
+import { hasLeftOldStore, migrationIn } from "./progress.ts";
 
 /** A waiver of this check turns the default off. */
 export const BACKUP_FILE_CHECK = "backup-off-volume";
@@ -17,7 +16,7 @@ export function withDefaultBackup(config: MigrationConfig, state: ClusterState):
   if (config.backup?.file !== undefined || !state.method.fromFileStorage || isDeclined) return config;
   const uid = valueOr(state.namespace, undefined)?.uid ?? "";
   const file = `openbao-backup.${config.release}-${uid.replace(/\W/g, "").slice(0, 8)}.tar.gz`;
-  const saved = lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;
+  const saved = migrationIn(state).step("backup-file").result?.observed.file;
   const isDue = saved === undefined ? !hasLeftOldStore(state) : saved === file;
   return isDue ? { ...config, backup: { ...config.backup, file } } : config;
 }

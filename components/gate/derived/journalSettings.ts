@@ -1,10 +1,10 @@
 // Derives settings from the journal, for a migration that has no stored settings because release 1.0.0 or an
 // earlier one began it.
 import { textAt } from "../../cluster/fields.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { METHOD_NAMES, type MethodName } from "../../config/migrationMethod.ts";
 import { DELIVERIES, type Delivery } from "../../config/deliveryConfig.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
+import type { StepEntry, StepRecords } from "../../cluster/stepRecords.ts";
 
 export interface PlannedSettings {
   readonly method?: MethodName | undefined;
@@ -14,7 +14,7 @@ export interface PlannedSettings {
 }
 
 /** Reads the settings back from the plan that a step passed-STAGE has recorded (see `planPartsOf`). */
-export function settingsOfPlan(passed: JournalEntry | undefined): PlannedSettings {
+export function settingsOfPlan(passed: StepEntry | undefined): PlannedSettings {
   const part = (name: string) => textAt(passed?.observed, "plan", name) ?? "";
   const method = METHOD_NAMES.find((name) => name === part("carry").split(",")[0]);
   return {
@@ -31,15 +31,13 @@ export function settingsOfPlan(passed: JournalEntry | undefined): PlannedSetting
  * Returns the migration method whose own steps have acted last, or undefined if the steps do not show it.
  * Until the server is stopped, the methods none and restore have the same steps.
  */
-export function methodOfSteps(entries: readonly JournalEntry[]): MethodName | undefined {
-  if (entries.some(isEntryOf("carry", "done"))) return "migrate";
-  const last = entries.findLast(
-    isEntryOf(["file-copy", "trial-cutover", "reseed-check-backup", "reseed-check", "snapshot"], "done"),
-  );
+export function methodOfSteps(migration: StepRecords): MethodName | undefined {
+  if (migration.step("carry").isDone) return "migrate";
+  const last = migration.step(["file-copy", "trial-cutover", "reseed-check-backup", "reseed-check", "snapshot"]).result;
   if (last === undefined) return undefined;
   if (last.step !== "snapshot")
-    return isEntryOf(["reseed-check-backup", "reseed-check"])(last) ? "reseed" : "migrate";
-  if (textAt(entries.findLast(isEntryOf("snapshot", "act")), "observed", "from") === "file")
+    return ["reseed-check-backup", "reseed-check"].includes(last.step) ? "reseed" : "migrate";
+  if (textAt(migration.step("snapshot").starts.at(-1), "observed", "from") === "file")
     return "restore-file";
-  return entries.some(isEntryOf("stop", "act")) ? "restore" : undefined;
+  return migration.step("stop").hasStarted ? "restore" : undefined;
 }

@@ -1,5 +1,4 @@
 // Answers the gate's questions about a server that was one Raft node before the migration.
-import { isForward } from "../../cluster/journal.ts";
 import { isRollbackStep } from "../../cluster/stepIds.ts";
 import { activeService, standbyService } from "../../chart/objects.ts";
 import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
@@ -10,14 +9,14 @@ import { areValuesAhead } from "../../run/raftSource.ts";
 import { isOutdated } from "../diagnosis/replacePod.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
-import { pod0 } from "./progress.ts";
+import { pod0, recordsIn } from "./progress.ts";
 
 type Progress = Pick<ClusterState, "method" | "journal" | "statefulSet">;
 
 /** Returns true if the server is one Raft node, and the cutover will still give it the values for a cluster. */
 export function getsClusterValues({ method, journal, statefulSet }: Progress): boolean {
   const isAlone = (valueOr(statefulSet, undefined)?.replicas ?? 1) <= 1;
-  return isAlone && areValuesAhead(method, valueOr(journal, []));
+  return isAlone && areValuesAhead(method, recordsIn(journal));
 }
 
 /**
@@ -26,9 +25,9 @@ export function getsClusterValues({ method, journal, statefulSet }: Progress): b
  */
 export function awaitsMigration({ journal, statefulSet }: Progress, { stage }: MigrationConfig): boolean {
   const isAlone = (valueOr(statefulSet, undefined)?.replicas ?? 1) <= 1;
-  const entries = valueOr(journal, []);
-  const wasRolledBack = entries.some(({ step }) => isRollbackStep(step));
-  return isAlone && !entries.some(isForward) && (wasRolledBack || !reaches(stage, "land"));
+  const records = recordsIn(journal);
+  const wasRolledBack = records.where(({ step }) => isRollbackStep(step)).count > 0;
+  return isAlone && !records.hasAnyStep && (wasRolledBack || !reaches(stage, "land"));
 }
 
 /**

@@ -1,6 +1,7 @@
-import { isNewerThanOldStore } from "../../run/state/rollbackProgress.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
+import { isNewerThanOldStore } from "../../run/rollbackRefusals.ts";
+import { migrationIn } from "./progress.ts";
 
 /**
  * Returns true if the first server's data claim was created after the cutover had stopped the old server. The old
@@ -8,5 +9,5 @@ import { valueOr } from "../read/observed.ts";
  */
 export function isFirstClaimReplaced({ claims, journal }: Pick<ClusterState, "claims" | "journal">): boolean {
   const claim = valueOr(claims, []).find(({ template, ordinal }) => template === "data" && ordinal === 0);
-  return isNewerThanOldStore(claim?.createdAt, valueOr(journal, []));
+  return isNewerThanOldStore(claim?.createdAt, migrationIn({ journal }));
 }

@@ -1,4 +1,3 @@
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { clean } from "../../text/text.ts";
 import { TRIAL } from "../../jobs/stepJobs.ts";
@@ -13,7 +12,8 @@ import {
   type RoundSettings,
   type UnsealRound,
 } from "../../run/unsealRounds.ts";
-import { isDone, observedStage, server0, isPastStage } from "./progress.ts";
+import { observedStage, server0, isPastStage, migrationIn } from "./progress.ts";
+import { isDone } from "../../run/state/migrationState.ts";
 
 type Settings = Pick<
   MigrationConfig,
@@ -40,12 +40,12 @@ export function unsealMethodIn(state: Answers, { unseal }: Pick<Settings, "unsea
   const seal = sealOf(state);
   if (seal !== undefined) return unsealMethodOf(unseal, seal);
   if (valueOr(state.nextPod, undefined)?.autoUnseal !== undefined) return "itself";
-  return recordedUnsealMethod(unseal, valueOr(state.journal, []));
+  return recordedUnsealMethod(unseal, migrationIn(state));
 }
 
 /** Returns true if stage harden has replaced the unseal key in the Secret with key shares for key holders. */
 export function sharesWereDistributed(state: Answers): boolean {
-  return valueOr(state.journal, []).some(isEntryOf("harden-shares", "done"));
+  return migrationIn(state).step("harden-shares").isDone;
 }
 
 /**
@@ -95,7 +95,7 @@ function keyHolderOccasions(state: ClusterState, config: Settings): string[] {
   if (config.rollback)
     return ["rollback: a copy of the store, three times", `rollback: ${config.release}-0. ${OUTAGE}`];
   const observed = observedStage(state);
-  const rounds = plannedRounds(roundSettings(state, config), valueOr(state.journal, []));
+  const rounds = plannedRounds(roundSettings(state, config), migrationIn(state));
   const remaining = new Set(unsealRounds(state, config).map(({ id }) => id));
   return rounds.flatMap(({ id, stage, purpose }, at) =>
     remaining.has(id) && !isDone(observed, stage)
@@ -106,13 +106,13 @@ function keyHolderOccasions(state: ClusterState, config: Settings): string[] {
 
 /** Returns the planned rounds of the key holders that are still to come, each with its stage. */
 export function unsealRounds(state: ClusterState, config: Settings): UnsealRound[] {
-  return remainingRounds(roundSettings(state, config), valueOr(state.journal, []));
+  return remainingRounds(roundSettings(state, config), migrationIn(state));
 }
 
 /** Says which nodes stage verify restarts, such as "each node". Returns undefined if it restarts none. */
 export function nodesToRestart(state: ClusterState, config: Settings): string | undefined {
   if (unsealMethodIn(state, config) !== "people") return "each node";
-  const pods = plannedRestarts(roundSettings(state, config), valueOr(state.journal, []));
+  const pods = plannedRestarts(roundSettings(state, config), migrationIn(state));
   return pods.length === config.replicas ? "each node" : pods[0];
 }
 

@@ -1,5 +1,4 @@
 // Decides which of the Helm values for the chart's Services the migration sets.
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import {
   addedServiceValues,
@@ -7,7 +6,7 @@ import {
   servicesOf,
   type ServiceValue,
 } from "../../release/values/serviceValues.ts";
-import { isDataMigrated } from "./progress.ts";
+import { isDataMigrated, migrationIn } from "./progress.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";
 import { servicesOfUnsealers } from "./unsealers.ts";
@@ -17,7 +16,7 @@ import { servicesOfUnsealers } from "./unsealers.ts";
  * server gets none, because its clients have no other server to go to, and would only wait longer for it.
  */
 export function plannedServiceValues(state: ClusterState, config: MigrationConfig): ServiceValue[] {
-  const added = addedServiceValues(valueOr(state.journal, []));
+  const added = addedServiceValues(migrationIn(state));
   if (config.replicas === 1 || config.keepServices || hasHandedOverValues(state)) return added;
   const own = userServiceValues(state);
   const needed = servicesOfUnsealers(state, config);
@@ -35,7 +34,7 @@ export function plannedServiceValues(state: ClusterState, config: MigrationConfi
 
 /** Returns the Service values that the user has set, in any place that the gate can read. */
 export function userServiceValues(state: ClusterState): ServiceValue[] {
-  const added = addedServiceValues(valueOr(state.journal, []));
+  const added = addedServiceValues(migrationIn(state));
   const set = [
     valueOr(state.release, undefined),
     valueOr(state.application, undefined),
@@ -47,5 +46,5 @@ export function userServiceValues(state: ClusterState): ServiceValue[] {
 /** Returns true once stage land has given the values to the user. A value that came later would be missing there. */
 function hasHandedOverValues(state: ClusterState): boolean {
   const isResumed = isDataMigrated(state) && valueOr(state.release, undefined)?.pausedByUs !== true;
-  return isResumed || valueOr(state.journal, []).some(isEntryOf("land-git", "act", "done"));
+  return isResumed || migrationIn(state).step("land-git").hasStarted;
 }

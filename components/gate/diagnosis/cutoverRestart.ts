@@ -3,7 +3,7 @@
 import { COPY_CONTAINER } from "../../cluster/copyContainer.ts";
 import { kubectl } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
-import { phaseIn, pod0 } from "../derived/progress.ts";
+import { pod0, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { unsealMethodIn } from "../derived/seal.ts";
@@ -20,7 +20,7 @@ export function cutoverRestart(
   config: MigrationConfig,
   ofPod: Finding | undefined,
 ): Finding | undefined {
-  const { outage, copiesInPod, isOnRaft } = phaseIn(facts);
+  const { outage, copiesInPod, isOnRaft } = migrationIn(facts);
   const set = valueOr(facts.statefulSet, undefined);
   if (outage?.of !== "cutover" || !copiesInPod || set?.replicas !== 1) return undefined;
   const [pod, name] = [pod0(facts), `${config.release}-0`];
@@ -76,7 +76,7 @@ export function cutoverRestart(
 
 /** Returns what a user should know about a server that is available on Raft before the journal says so. */
 export function unrecordedEvidence(facts: StatusFacts): string[] {
-  const { outage, isOnRaft } = phaseIn(facts);
+  const { outage, isOnRaft } = migrationIn(facts);
   return outage?.of === "cutover" && isOnRaft
     ? ["The server is unsealed on Raft, but no run has recorded that, so stage cutover is not complete."]
     : [];

@@ -1,16 +1,16 @@
 // Works out which store has the data. A running server and the journal come first, then what was seen on the volume. Only
 // if the volume could not be searched does the release's history suggest a store.
-import { isEntryOf } from "../../cluster/journal.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
-import { hasLanded } from "../derived/progress.ts";
+import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { wasOnFilesAtBackup } from "../read/server/readSymptoms.ts";
 import { lastStorage } from "./lastStorage.ts";
 import { missedStore, originOf, seenStores } from "./seenStores.ts";
 import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 export interface DataPlace {
   /** The storage type. */
@@ -22,7 +22,7 @@ export interface DataPlace {
 }
 
 export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
-  const journal = valueOr(facts.journal, []);
+  const migration = migrationIn(facts);
   if (hasLanded(facts)) return { type: "raft" };
   const answers = Object.values(facts.servers).flatMap((answer) => (answer.known ? answer.value.seal : []));
   const initialised = answers.filter((seal) => seal.initialized);
@@ -34,9 +34,9 @@ export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
   }
   // Until its old values are applied, a rollback keeps the server stopped.
   const hasOldValues = valueOr(facts.renderedStorage, "raft") !== "raft";
-  if (hasOldValues && journal.some(isEntryOf("rollback-swap", "done"))) return { type: "file" };
-  if (journal.some(isEntryOf("rollback-swap"))) return undefined;
-  if (journal.some(isEntryOf(facts.method.movedBy ?? "carry", "done"))) return { type: "raft" };
+  if (hasOldValues && migration.step("rollback-swap").isDone) return { type: "file" };
+  if (migration.step("rollback-swap").hasRun) return undefined;
+  if (migration.step(facts.method.movedBy ?? "carry").isDone) return { type: "raft" };
   if (seenStores(facts) !== undefined) return missedStore(facts);
   const type = presumedStore(facts, answers.length > 0);
   return type === undefined ? undefined : { type, isPresumed: true };
@@ -54,7 +54,7 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
   return (
     storageType === "raft" &&
     (isBeside || kind === "unknown") &&
-    wasOnFilesAtBackup(valueOr(facts.journal, []))
+    wasOnFilesAtBackup(migrationIn(facts))
   );
 }
 
@@ -73,7 +73,7 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
   if (rendered === "file" && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "")))
     return last;
   // If no server answers, the stack's config alone is not enough, because `init` assumes file storage for every server.
-  return wasOnFilesAtBackup(valueOr(facts.journal, [])) && (last ?? assumed) === assumed
+  return wasOnFilesAtBackup(migrationIn(facts)) && (last ?? assumed) === assumed
     ? assumed
     : undefined;
 }
@@ -89,6 +89,6 @@ export function neverHadFileStorage({ revisions }: StatusFacts): boolean {
 
 /** Returns the storage type that the stack's config expects, or undefined once a step may have changed the storage. */
 export function assumedStore({ method, journal }: StatusFacts): string | undefined {
-  const isUntouched = journal.known && !journal.value.some(isEntryOf(["stop", "rollback-begin"]));
+  const isUntouched = journal.known && !recordsOf(journal.value).step(["stop", "rollback-begin"]).hasRun;
   return isUntouched && method.sources.length === 1 ? method.sources[0] : undefined;
 }

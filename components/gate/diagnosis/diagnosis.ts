@@ -2,7 +2,7 @@
 // this same diagnosis first.
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
-import { isStoppedByRun, sealIsChanging, phaseIn, server0 } from "../derived/progress.ts";
+import { sealIsChanging, server0, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { cutOffServer } from "./cutOffServer.ts";
@@ -25,12 +25,9 @@ import { withRefusal } from "./refusedSource.ts";
 import { revertChange } from "./revertChange.ts";
 import { secondStore, withOrigin } from "./secondStore.ts";
 import { splitCluster } from "./splitCluster.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart.ts";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication.ts";
 import { activePod } from "../read/server/readServers.ts";
-import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
-import { isEntryOf } from "../../cluster/journal.ts";
 
 export type { Diagnosis };
 
@@ -134,15 +131,15 @@ function podNames({ pods }: StatusFacts, { release }: MigrationConfig): string[]
  * while the old pod still runs.
  */
 function changesStorage(facts: StatusFacts): boolean {
-  const { name, isRollingBack } = phaseOf(valueOr(facts.journal, []));
-  return name === "switching" || isRollingBack;
+  const { recorded, rollback } = migrationIn(facts);
+  return recorded.phase.name === "switching" || rollback.isUnderWay;
 }
 
 /** @param findings the findings about the servers that are not unsealed */
 function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: readonly Finding[]): Diagnosis {
   const pods = valueOr(facts.pods, []);
   const names = podNames(facts, config);
-  const since = phaseIn(facts).outage?.since;
+  const since = migrationIn(facts).outage?.since;
   // A server that gives no answer may be the active one.
   const silent = findings.find(({ state }) => state === "unknown");
   const hanging = mainHang(findings);
@@ -173,15 +170,15 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: re
  * the server that has the data, or the user has chosen to stay on Raft after an attempt to return to file storage.
  */
 export function needsKeyBeforeRun(facts: StatusFacts): boolean {
-  const journal = valueOr(facts.journal, []);
-  const { outage, isOnRaft } = phaseIn(facts);
+  const migration = migrationIn(facts);
+  const { outage, isOnRaft } = migrationIn(facts);
   const storage = server0(facts)?.seal.storageType;
-  const isUntouched = !isStoppedByRun(facts) && isOnRaft && storage === "raft";
+  const isUntouched = !migrationIn(facts).isStoppedByRun && isOnRaft && storage === "raft";
   if (outage?.of !== "cutover")
-    return outage !== undefined && (isUntouched || currentRollbackMode(journal) === "one-node");
+    return outage !== undefined && (isUntouched || migration.rollback.mode === "one-node");
   const { startsEmpty, fromSnapshotFile } = facts.method;
   const isOldRaftStore =
-    startsEmpty && !fromSnapshotFile && !journal.some(isEntryOf("stop", "done", "found"));
+    startsEmpty && !fromSnapshotFile && !migration.step("stop").hasPassed;
   return isOldRaftStore || storage === "file";
 }
 

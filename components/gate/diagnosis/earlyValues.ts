@@ -3,12 +3,11 @@
 import type { EveryStep } from "../../cluster/stepFacts.ts";
 import { kubectl, own } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
-import { pod0 } from "../derived/progress.ts";
+import { pod0, migrationIn } from "../derived/progress.ts";
 import { isHeld } from "../read/cluster/readLease.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { Finding } from "./finding.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
 import { ACTIVE_LABEL } from "../../chart/objects.ts";
 import { isServerExposed } from "../derived/exposedServer.ts";
 
@@ -29,15 +28,15 @@ export function isLeftAhead(facts: StatusFacts, pod: string): boolean {
   const set = valueOr(facts.statefulSet, undefined);
   const isKept = set?.replicas !== 0 && set?.copiesAtStart !== true && pod0(facts)?.terminating !== true;
   return (
-    !isRunning && isKept && isAheadOf(facts, pod) && phaseOf(valueOr(facts.journal, [])).name === "switching"
+    !isRunning && isKept && isAheadOf(facts, pod) && migrationIn(facts).recorded.phase.name === "switching"
   );
 }
 
 /** A user who has just applied the values that the cutover asked for continues it. Everybody else takes them back first. */
 export function leftValuesAdvice(facts: StatusFacts, release: string): Pick<Finding, "evidence" | "remedy"> {
-  const last = valueOr(facts.journal, []).at(-1);
+  const { last, step } = migrationIn(facts);
   const { asked }: EveryStep = last?.observed ?? {};
-  const isAsked = asked === "set" || (last?.step === "ask-raft-values" && last.beat === "done");
+  const isAsked = asked === "set" || (last !== undefined && last === step("ask-raft-values").result);
   // The checks stop a cutover whose values the user's tool has applied only in part.
   const isComplete =
     valueOr(facts.statefulSet, undefined)?.setsNodeId === true &&
@@ -97,7 +96,7 @@ export function heldByGuard(
   finding: Finding | undefined,
 ): Finding | undefined {
   const isRaft = valueOr(facts.renderedStorage, undefined) === "raft";
-  const isSwitching = phaseOf(valueOr(facts.journal, [])).name === "switching";
+  const isSwitching = migrationIn(facts).recorded.phase.name === "switching";
   if (finding?.state !== "crashing" || !isRaft || !isSwitching) return undefined;
   return {
     state: "stopped",

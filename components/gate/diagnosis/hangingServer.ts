@@ -1,12 +1,11 @@
 // Diagnoses a server that hangs. A missing answer alone may be the fault of the port-forward, so Kubernetes, the leader
 // or the server's own log has to confirm it.
-import { isForward } from "../../cluster/journal.ts";
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { clean } from "../../text/text.ts";
 import { docsPath, kubectl, own } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
-import { replicasWereAdded } from "../derived/progress.ts";
+import { replicasWereAdded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { isCutOff } from "../read/server/readPeerLogs.ts";
@@ -118,7 +117,7 @@ function whyKeepPod(facts: StatusFacts, config: MigrationConfig, pod: PodView): 
     return "the other servers have no quorum without it";
   if (activePod(facts.servers) === undefined) return "the other servers have not elected a leader yet";
   const { journal } = facts;
-  if (!journal.known || (journal.value.some(isForward) && !replicasWereAdded(facts, config.replicas)))
+  if (!journal.known || (migrationIn(facts).hasAnyStep && !replicasWereAdded(facts, config.replicas)))
     return "the other servers are not known to be voters";
   return mayReplace(facts, pod) ? undefined : "a new pod is not known to open its store";
 }

@@ -1,10 +1,9 @@
 // Diagnoses a Raft cluster that cannot elect a leader, because servers have lost their data.
-import { isForward } from "../../cluster/journal.ts";
 import { docsPath, kubectl, quoteForShell } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart, Snippet } from "../../config/remedy.ts";
 import { amount } from "../../text/text.ts";
-import { followersHaveJoined } from "../derived/progress.ts";
+import { followersHaveJoined, migrationIn } from "../derived/progress.ts";
 import { isLost, raftStores, type RaftStore } from "../derived/raftStores.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
@@ -94,7 +93,7 @@ function scaledDownFinding(
 
 /** While steps add or remove voters, a server without data is normal, and does not count for the quorum. */
 export function allHaveJoined(facts: StatusFacts, { replicas }: MigrationConfig): boolean {
-  return !valueOr(facts.journal, []).some(isForward) || followersHaveJoined(facts, replicas);
+  return !migrationIn(facts).hasAnyStep || followersHaveJoined(facts, replicas);
 }
 
 function describeStore(store: RaftStore): string {

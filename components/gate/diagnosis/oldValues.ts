@@ -5,21 +5,20 @@ import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { joinedNodes } from "../../run/joinedNodes.ts";
-import { isOfStage } from "../../run/state/deriveState.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
-import { phaseIn, pod0, hasLanded } from "../derived/progress.ts";
+import { pod0, hasLanded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { Diagnosis } from "./finding.ts";
 import { diagnosePod } from "./podDiagnosis.ts";
 import { mayReplace, replace } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
+import { isOfStage } from "../../run/state/deriveState.ts";
 
 /** Returns true if this program has put the data on Raft, and no rollback has begun. */
 export function needsRaftValues(facts: StatusFacts): boolean {
-  const { name, isOnRaft, isRollingBack } = phaseIn(facts);
-  const journal = valueOr(facts.journal, []);
-  return name === "landed" || (isOnRaft && !isRollingBack && journal.some(isOfStage("cutover")));
+  const { phase, isOnRaft, rollback, where } = migrationIn(facts);
+  return phase.name === "landed" || (isOnRaft && !rollback.isUnderWay && where(isOfStage("cutover")).count > 0);
 }
 
 /**
@@ -27,7 +26,7 @@ export function needsRaftValues(facts: StatusFacts): boolean {
  * the second, and both are removed if one of them fails. So it counts only if the unsealed servers have no leader.
  */
 export function knownVoters(facts: StatusFacts, config: MigrationConfig): number {
-  const joined = joinedNodes(valueOr(facts.journal, []), config.replicas);
+  const joined = joinedNodes(migrationIn(facts), config.replicas);
   const unsealed = Object.values(facts.servers).flatMap((one) =>
     one.known && one.value.seal.storageType === "raft" && !one.value.seal.sealed ? one.value : [],
   );

@@ -19,7 +19,7 @@ import { serversToUnseal, showLog, unsealRemedy } from "./remedies.ts";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
 import { silentServer } from "./silentServer.ts";
-import { hasLanded, phaseIn } from "../derived/progress.ts";
+import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { waitsToJoin } from "../derived/raftStores.ts";
 import { activePod } from "../read/server/readServers.ts";
 
@@ -75,7 +75,7 @@ function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): F
 
 function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
   // A rollback has asked for the old Helm values, and removes the fence file when it continues.
-  const revert = phaseIn(facts).isRollingBack ? [] : revertChange(facts, config);
+  const revert = migrationIn(facts).rollback.isUnderWay ? [] : revertChange(facts, config);
   return {
     state: "not-running",
     cause: `${pod.name} was started on the old file storage, which the migration has blocked with the fence file`,

@@ -1,8 +1,7 @@
 // Recognises a server that this release does not migrate, whatever the user changes or decides.
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { refusalOf } from "../../openbao/sources.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
-import { server0 } from "../derived/progress.ts";
+import { server0, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { dataPlaceOf } from "./dataPlace.ts";
@@ -11,7 +10,7 @@ import type { Diagnosis } from "./finding.ts";
 /** Adds the refusal to the diagnosis of a server whose migration has not begun. */
 export function withRefusal(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis {
   const seal = server0(facts)?.seal;
-  const isBeforeMigration = facts.journal.known && phaseOf(facts.journal.value).name === "preparing";
+  const isBeforeMigration = facts.journal.known && migrationIn(facts).recorded.phase.name === "preparing";
   // A second store is not the one that has the data.
   if (diagnosis.state === "second-store" || !isBeforeMigration) return diagnosis;
   const source = seal?.initialized === true ? seal : configuredSource(facts);

@@ -1,19 +1,18 @@
 // The remedies that several states of the diagnosis share.
 import { isDeepStrictEqual } from "node:util";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { amount } from "../../text/text.ts";
 import { kubectl, own, type Command } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
 import { requestedRollbackMode } from "../../config/rollbackMode.ts";
 import { baoInPod } from "../../openbao/tlsOptions.ts";
-import { rollbackState, currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 import { waitsToJoin } from "../derived/raftStores.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { activePod } from "../read/server/readServers.ts";
 import type { Finding } from "./finding.ts";
 import { describeKeyFile } from "../../openbao/keys/keyFile.ts";
+import { migrationIn } from "../derived/progress.ts";
 
 /** Returns true if the remedy is the command repair, which has to come before any stage or rollback. */
 export function needsRepair({ remedy }: Finding): boolean {
@@ -39,17 +38,17 @@ export interface SealedServer {
  * write.
  */
 export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): SealedServer[] {
-  const journal = valueOr(facts.journal, []);
-  const begun = rollbackState(journal).underWay ? currentRollbackMode(journal) : undefined;
+  const migration = migrationIn(facts);
+  const begun = migration.rollback.isUnderWay ? migration.rollback.mode : undefined;
   // A rollback that discards writes would lose what clients wrote to Raft from now on.
   const raftIsAbandoned = (requestedRollbackMode(config) ?? begun) === "discard-writes";
   // Once the data may have been copied, anything that clients wrote to the file storage would be missing on Raft. A step
   // stop that ended before that point has left the old server in charge. A copy in the pod would have fenced that server.
   const mayBeCopied =
-    journal.some(isEntryOf("stop", "done", "found")) ||
+    migration.step("stop").hasPassed ||
     valueOr(facts.statefulSet, undefined)?.copiesAtStart === true ||
-    (journal.some(isEntryOf("stop", "act")) && rollbackState(journal).underWay);
-  const filesAreAbandoned = mayBeCopied && !journal.some(isEntryOf("rollback-values", "done", "found"));
+    (migration.step("stop").hasStarted && migration.rollback.isUnderWay);
+  const filesAreAbandoned = mayBeCopied && !migration.step("rollback-values").hasPassed;
   const hasLeader = activePod(facts.servers) !== undefined;
   return Object.entries(facts.servers).flatMap(([pod, answer]) => {
     if (!answer.known || (!hasLeader && waitsToJoin(facts, pod))) return [];

@@ -17,11 +17,9 @@ import { deliveryOf } from "../../release/deliveryOf.ts";
 import { undoWhilePaused } from "../deliveries/argocd/pausedApplication.ts";
 import { VALUES } from "../../chart/values.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
-import { phaseIn } from "../derived/progress.ts";
+import { migrationIn } from "../derived/progress.ts";
 import { keepFileStorage } from "./keepFileStorage.ts";
 import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
-import { isEntryOf } from "../../cluster/journal.ts";
-import { currentRollbackMode } from "../../run/state/rollbackProgress.ts";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";
@@ -63,15 +61,14 @@ export function revertChange(
 
 /** Returns how to continue if this program's own return to the old values has brought the defaults of a newer chart. */
 function undoOwnApply(facts: StatusFacts, config: MigrationConfig): RemedyPart[] | undefined {
-  const journal = valueOr(facts.journal, []);
-  const { name, isRollingBack } = phaseIn(facts);
+  const migration = migrationIn(facts);
   const next = nextStartOf(facts);
   const isOffRaft = valueOr(facts.renderedStorage, "raft") !== "raft";
   if (next.opensStore !== false || next.store !== "file" || !isOffRaft) return undefined;
   const restores = "gives the server the config and the image that it ran with";
-  if (isRollingBack && journal.some(isEntryOf("rollback-swap", "done")))
-    return [`Run the rollback again, which ${restores}:`, rollback(currentRollbackMode(journal))];
-  const isWithdrawn = name === "switching" && !journal.some(isEntryOf("stop", "done", "found"));
+  if (migration.rollback.isUnderWay && migration.step("rollback-swap").isDone)
+    return [`Run the rollback again, which ${restores}:`, rollback(migration.rollback.mode)];
+  const isWithdrawn = migration.phase.name === "switching" && !migration.step("stop").hasPassed;
   return isWithdrawn && !deliveryOf(config).userAppliesValues
     ? [`This command ${restores}:`, own("repair")]
     : undefined;
@@ -83,7 +80,7 @@ function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean)
   const { upgradedRelease, userAppliesValues } = deliveryOf(config);
   const rendersRaft = broken?.store === "file" && valueOr(facts.renderedStorage, undefined) === "raft";
   // From the pause on, the values for Raft are this program's own, unless the user applies them.
-  const mayBeShared = userAppliesValues || phaseIn(facts).name === "preparing";
+  const mayBeShared = userAppliesValues || migrationIn(facts).phase.name === "preparing";
   if (!(rendersRaft || selectsRaft) || !mayBeShared)
     return broken === undefined ? revertLast(config) : revertTo(facts, config, broken);
   const target = lastWorking(facts, "file");

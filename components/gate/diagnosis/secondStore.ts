@@ -11,7 +11,7 @@ import { isSecondStore, neverHadFileStorage } from "./dataPlace.ts";
 import { mayReplace, replace } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
 import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores.ts";
-import { pod0, server0 } from "../derived/progress.ts";
+import { pod0, server0, recordsIn } from "../derived/progress.ts";
 import { storageName } from "../../openbao/sources.ts";
 
 const DETAILS = "troubleshooting.md#the-empty-server-was-initialised";
@@ -106,7 +106,7 @@ function originEvidence(facts: StatusFacts): string[] {
 }
 
 function unsealKeyAdvice({ nextPod, journal }: StatusFacts): string[] {
-  const copy = newestProof(valueOr(journal, []))?.observed.keyCopy;
+  const copy = newestProof(recordsIn(journal))?.observed.keyCopy;
   const where =
     copy === undefined
       ? "look for the old ones in Git, in a backup of the cluster, or in your password manager"

@@ -35,6 +35,7 @@ import { foreignBackups } from "../../steps/localBackupFile.ts";
 import { readReleaseJournal } from "../../run/state/releaseJournal.ts";
 import { readLeftConfigMaps, readNeighbours } from "./server/readNeighbours.ts";
 import { activeService, configMapName } from "../../chart/objects.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 /**
  * Transforms an observed value with `view`. A view should never throw, but if it does, the result is marked
@@ -161,7 +162,7 @@ export function readNamespaced(reader: Reader) {
       async (kube) => (await readClaim(kube, namespace))?.state,
     ),
     keyProof: secretObject.then((secret) =>
-      secret.known ? then(journal, (entries) => keyProofView(secret.value, reader.config, entries)) : secret,
+      secret.known ? then(journal, (entries) => keyProofView(secret.value, reader.config, recordsOf(entries))) : secret,
     ),
     cronJobs: then(cronJobs, (items) =>
       items.map((item) => ({

@@ -1,5 +1,4 @@
 // Reads what may still be to do after stage land. It writes nothing, and needs no OpenBao token.
-import { textAt } from "../../cluster/fields.ts";
 import type { JournalEntry } from "../../cluster/journal.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
@@ -12,6 +11,7 @@ import type { Observed } from "./observed.ts";
 import type { Reader } from "./reader.ts";
 import { readVolumeUsers, type VolumeUsersView } from "./volumeUsers/readVolumeUsers.ts";
 import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers.ts";
+import { keyCopyNames } from "../../run/state/history.ts";
 
 export interface TaskFacts {
   readonly monitoring: Observed<MonitoringView | undefined>;
@@ -45,7 +45,6 @@ async function countKeyCopies(
   namespace: string,
   history: readonly JournalEntry[],
 ): Promise<number> {
-  const names = new Set(history.flatMap(({ observed }) => textAt(observed, "keyCopy") ?? []));
-  const copies = await Promise.all([...names].map((name) => findKeySecret(kube, namespace, name)));
+  const copies = await Promise.all([...keyCopyNames(history)].map((name) => findKeySecret(kube, namespace, name)));
   return copies.filter((one) => one !== undefined).length;
 }

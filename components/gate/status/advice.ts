@@ -1,14 +1,14 @@
 // Chooses the command that the user should run next, based on the journal and the diagnosis of the server.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
 import type { EveryStep, MergeRequest } from "../../cluster/stepFacts.ts";
 import { clean } from "../../text/text.ts";
 import { docsPath, own, rollback, type Command } from "../../config/commands.ts";
 import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
 import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode.ts";
-import { isRolledBack, methodRefusal, rollbackState, currentRollbackMode } from "../../run/state/rollbackProgress.ts";
+import { isRolledBack } from "../../run/state/rollbackProgress.ts";
 import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies.ts";
-import { repeatsForMoreNodes } from "../../run/growth.ts";
+import { repeatsForMoreNodes } from "../../run/state/growth.ts";
 import { diagnosePod } from "../diagnosis/podDiagnosis.ts";
 import { refusalText } from "../diagnosis/refusedSource.ts";
 import { valueOr } from "../read/observed.ts";
@@ -17,9 +17,12 @@ import { unsealMethodIn } from "../derived/seal.ts";
 import { describeKeyFile } from "../../openbao/keys/keyFile.ts";
 import { mergeInstructions } from "../../run/awaitedMerge.ts";
 import { isFirstClaimReplaced } from "../derived/replacedVolume.ts";
-import { hasLanded, isBackOnFileStorage, followersHaveJoined } from "../derived/progress.ts";
+import { hasLanded, followersHaveJoined, isBackOnOldStore, migrationIn } from "../derived/progress.ts";
 import { describeOtherMigration, neighboursPage } from "../derived/neighbours.ts";
 import { allowsRestart } from "./unfinished.ts";
+import { methodRefusal } from "../../run/rollbackRefusals.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
 export interface Advice {
@@ -50,25 +53,25 @@ export function pendingManualAction(
   config: MigrationConfig,
   seen: StatusForAdvice,
 ): Advice | undefined {
-  const journal = valueOr(facts.journal, []);
-  const request = openRequest(journal);
+  const migration = migrationIn(facts);
+  const request = openRequest(migration);
   if (request !== undefined && (request.asked !== "token" || seen.diagnosis.served === true))
     return { text: describeRequest(request, seen.run !== undefined), commands: [] };
   const sealed = serversToUnseal(facts, config);
-  const merge = mergeAdvice(journal, config, seen);
+  const merge = mergeAdvice(migration, config, seen);
   if (merge !== undefined && sealed.length === 0) return merge.push;
   if (["old-values", "second-store"].includes(seen.diagnosis.state)) return undefined;
   // Once the migration is permanent (stage land), raising the replica count in the Helm values starts a new
   // follower's pod before any run has begun.
   const addsNodes =
-    seen.diagnosis.served !== false && repeatsForMoreNodes("replicas", journal, config.replicas);
+    seen.diagnosis.served !== false && repeatsForMoreNodes("replicas", migration, config.replicas);
   // Once all followers have joined, no step unseals a server, and the gate soon stops a run while one is sealed.
   const needsUnsealedServers = (stage: Stage) =>
     seen.run === undefined &&
     (stage === "replicas" ? followersHaveJoined(facts, config.replicas) : ["verify", "land"].includes(stage));
   const isUnderWay =
     addsNodes ||
-    rollbackState(journal).underWay ||
+    migration.rollback.isUnderWay ||
     seen.stages.some(
       ({ stage, state }) => state !== "passed" && state !== "to do" && !needsUnsealedServers(stage),
     );
@@ -93,25 +96,24 @@ export function pendingManualAction(
 type StepRequest = Pick<JournalEntry, "step"> & Required<Pick<EveryStep, "asked">>;
 
 /** Returns the request with which these journal entries end, or undefined if they end otherwise. */
-export function openRequest(entries: readonly JournalEntry[]): StepRequest | undefined {
-  const last = entries.at(-1);
-  const { asked }: EveryStep = last?.observed ?? {};
-  return last?.beat === "act" && asked !== undefined ? { step: last.step, asked } : undefined;
+export function openRequest({ openStep }: StepRecords): StepRequest | undefined {
+  const { asked }: EveryStep = openStep?.observed ?? {};
+  return openStep && asked && { step: openStep.step, asked };
 }
 
 /** Returns the request for a merge with which these journal entries end, or undefined if they end otherwise. */
-export function awaitedMerge(entries: readonly JournalEntry[]): MergeRequest | undefined {
-  const { merge }: EveryStep = entries.at(-1)?.observed ?? {};
+export function awaitedMerge({ last }: Pick<StepRecords, "last">): MergeRequest | undefined {
+  const { merge }: EveryStep = last?.observed ?? {};
   return merge;
 }
 
 /** Returns how to push and merge, unless a run, a rollback or a fault of the server comes first. */
 function mergeAdvice(
-  journal: readonly JournalEntry[],
+  migration: MigrationState,
   config: MigrationConfig,
   { run, diagnosis }: StatusForAdvice,
 ): ReturnType<typeof mergeInstructions> | undefined {
-  const merge = awaitedMerge(journal);
+  const merge = awaitedMerge(migration);
   const isDue =
     run === undefined && !config.rollback && diagnosis.served === true && diagnosis.remedy.length === 0;
   return merge && isDue ? mergeInstructions(merge, config) : undefined;
@@ -128,7 +130,7 @@ function describeRequest({ step, asked }: StepRequest, isRunning: boolean): stri
 
 export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: StatusForAdvice): Advice {
   const { stages, run, diagnosis } = seen;
-  const journal = valueOr(facts.journal, []);
+  const migration = migrationIn(facts);
   if (!facts.journal.known || valueOr(facts.statefulSet, undefined) === undefined)
     return {
       text: "To find out what is wrong, run the preview, which changes nothing:",
@@ -139,26 +141,26 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
       text: "Wait for that run to finish. If it has died, its Lease expires within a minute. To check the status again:",
       commands: [own("status")],
     };
-  const rolledBack = isRolledBack(journal, config);
-  const { underWay, cancellable } = rollbackState(journal);
+  const rolledBack = isRolledBack(migration, config);
+  const { isUnderWay, cancellable } = migration.rollback;
   if (
     !config.rollback &&
-    underWay &&
+    isUnderWay &&
     cancellable !== "never" &&
-    currentRollbackMode(journal) === "discard-writes"
+    migration.rollback.mode === "discard-writes"
   )
     return {
       text: "A rollback that discards writes has begun, and it has discarded nothing yet. The preview explains how to keep the writes:",
       commands: [own("stage", config.stage)],
     };
-  if (!rolledBack && (config.rollback || underWay))
+  if (!rolledBack && (config.rollback || isUnderWay))
     return {
       text: "To finish the rollback:",
-      commands: [rollback(requestedRollbackMode(config) ?? currentRollbackMode(journal))],
+      commands: [rollback(requestedRollbackMode(config) ?? migration.rollback.mode)],
     };
   // A migration from a snapshot file does not read the old server, so it does not have to wait until that
   // server is healthy.
-  const needsNoSource = facts.method.fromSnapshotFile && !journal.some(isEntryOf("restore", "done"));
+  const needsNoSource = facts.method.fromSnapshotFile && !migration.step("restore").isDone;
   if (needsRepair(diagnosis))
     return { text: "To restore the Helm values that the server needs:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
@@ -171,19 +173,19 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
       text: `This release has to wait, because ${describeOtherMigration(other)}. See ${neighboursPage()}.`,
       commands: [],
     };
-  if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);
+  if (isBackOnOldStore(facts)) return afterRollbackByHand(facts, diagnosis);
   if (rolledBack) return afterRollback(facts, config);
   const due = stages.find(({ state }) => state !== "passed");
   // A stage that has begun, or that adds nodes, restores the Service and restarts the pods itself.
   const isIdle =
-    (due?.state ?? "to do") === "to do" && !repeatsForMoreNodes("verify", journal, config.replicas);
+    (due?.state ?? "to do") === "to do" && !repeatsForMoreNodes("verify", migration, config.replicas);
   if (seen.unfinished !== undefined && isIdle && allowsRestart(facts, config) && diagnosis.served === true)
     return {
       text: "To finish the rollout, which replaces only outdated pods, one at a time:",
       commands: [own("restart")],
     };
   if (due === undefined || other?.state === "later") return afterMigration(facts, config);
-  const merge = mergeAdvice(journal, config, seen);
+  const merge = mergeAdvice(migration, config, seen);
   if (merge !== undefined) return merge.repeat;
   // One multi-stage run runs all stages that can still be rolled back.
   const end = reaches(LAST_STAGE_IN_ONE_RUN, due.stage) ? LAST_STAGE_IN_ONE_RUN : due.stage;
@@ -213,7 +215,7 @@ function afterMigration(facts: StatusFacts, config: MigrationConfig): Advice {
 
 /** Old Helm values cannot start a fenced file storage. So if that storage serves, somebody has chosen to give up Raft. */
 function afterRollbackByHand(facts: StatusFacts, { state }: Diagnosis): Advice {
-  const wasFenced = valueOr(facts.journal, []).some(isEntryOf("fence-file-storage", "done"));
+  const wasFenced = migrationIn(facts).step("fence-file-storage").isDone;
   const servesAlone = state === "available" && valueOr(facts.pods, []).length === 1;
   const page = docsPath("rollback.md#by-hand");
   if (!wasFenced || !servesAlone || isFirstClaimReplaced(facts))
@@ -244,16 +246,15 @@ function afterRollback({ method }: StatusFacts, { rollback: mode }: MigrationCon
  * and while a rollback is in progress.
  */
 export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Advice | undefined {
-  const journal = valueOr(facts.journal, []);
-  const state = rollbackState(journal);
+  const migration = migrationIn(facts);
   if (hasLanded(facts))
     return {
       text: "The migration is permanent, so a rollback is no longer possible.",
       commands: [],
     };
-  const isBegun = config.rollback !== false && !isRolledBack(journal, config);
-  if (isBegun || state.underWay || !journal.some(isEntryOf("pause"))) return undefined;
-  if (isBackOnFileStorage(facts)) return undefined;
+  const isBegun = config.rollback !== false && !isRolledBack(migration, config);
+  if (isBegun || migration.rollback.isUnderWay || !migration.step("pause").hasRun) return undefined;
+  if (isBackOnOldStore(facts)) return undefined;
   if (isFirstClaimReplaced(facts))
     return {
       text: `The old store was lost with the earlier volume of ${config.release}-0, so a rollback to it is no longer possible.`,
@@ -262,7 +263,7 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
   const advice = (text: string, mode: RollbackMode): Advice => ({ text, commands: [rollback(mode)] });
   if (facts.method.keepsStore)
     return advice("To roll back to one node and its former values, and keep every write:", "keep-writes");
-  if (methodRefusal(facts.method, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
+  if (methodRefusal(facts.method, migration.oldStore, valueOr(facts.renderedStorage, undefined)) !== undefined) {
     return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
       ? advice("To roll back to one Raft node and keep every write:", "one-node")
       : { text: `A rollback is only possible by hand: see ${docsPath("rollback.md")}.`, commands: [] };
@@ -271,7 +272,7 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
     return advice("To roll back to file storage and keep every write:", "keep-writes");
   // Once step flip has switched the Helm values to Raft, key holders or a hook can unseal the server without
   // any step noticing, so clients may already have written to Raft.
-  const loss = journal.some(isEntryOf("flip"))
+  const loss = migration.step("flip").hasRun
     ? " as it was when the server stopped, WITHOUT any later writes"
     : "";
   return advice(`To roll back to the file storage${loss}:`, "discard-writes");

@@ -1,7 +1,6 @@
 // Lists what the user still has to do once after stage land. Each task follows from the cluster, and so disappears when
 // it is done. The last screen, the stack's outputs and the report all take the list from here, and put the task of
 // upgradeTask.ts in front of it.
-import { currentEntries, isEntryOf, lastDone } from "../../cluster/journal.ts";
 import { docsPath, own, type Place } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { remedyLines, type RemedyPart } from "../../config/remedy.ts";
@@ -17,6 +16,8 @@ import { readRemainingCopies } from "../read/storage/readRemainingCopies.ts";
 import { volumeFindings } from "../read/volumeUsers/volumeFindings.ts";
 import { readTaskFacts, type TaskFacts } from "../read/readTaskFacts.ts";
 import { waiverOf } from "../waivers.ts";
+import { currentState } from "../../run/state/deriveState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 export const TASKS_TITLE = "Still to do";
 
@@ -42,8 +43,8 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
   const journal = await reader.read("the journal", (kube) => readReleaseJournal(kube, config));
   if (!journal.known) return unreadParts([journal]);
   const history = journal.value.run?.entries ?? [];
-  const hasLanded = lastDone(currentEntries(history), "resume") !== undefined;
-  if (!hasLanded && !history.some(isEntryOf("rollback-begin"))) return [];
+  const hasLanded = currentState(history).step("resume").isDone;
+  if (!hasLanded && !recordsOf(history).step("rollback-begin").hasRun) return [];
   const [facts, copies] = await Promise.all([
     hasLanded ? readTaskFacts(reader, history) : undefined,
     reader.read("the PersistentVolumeClaims", (kube) => readRemainingCopies(kube, config, history)),

@@ -1,6 +1,5 @@
 // Works out the status of the migration and the next command to run. The `status` command and the preflight
 // gate's report both use it.
-import type { JournalEntry } from "../../cluster/journal.ts";
 import { clean } from "../../text/text.ts";
 import { commandLine, type Place } from "../../config/commands.ts";
 import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
@@ -21,17 +20,18 @@ import { diagnose, type Diagnosis } from "../diagnosis/diagnosis.ts";
 import { needsRepair } from "../diagnosis/remedies.ts";
 import { missingActiveLabel } from "../diagnosis/earlyValues.ts";
 import { dutiesAfterLand } from "./duties.ts";
-import { repeatsForMoreNodes } from "../../run/growth.ts";
+import { repeatsForMoreNodes } from "../../run/state/growth.ts";
 import { NO_CONTEXT } from "../read/liveAccess.ts";
 import { valueOr } from "../read/observed.ts";
 import { isHeld } from "../read/cluster/readLease.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
-import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/state/deriveState.ts";
-import { phaseIn } from "../derived/progress.ts";
+import { migrationIn, type StateSources } from "../derived/progress.ts";
 import { chartInLabels, type ChartVersion } from "../../chart/chartVersion.ts";
 import type { OpenTask } from "./openTasks.ts";
 import { missingIssuerAdvice } from "./missingIssuer.ts";
 import { unfinishedChanges } from "./unfinished.ts";
+import { isDone, type PhaseName } from "../../run/state/migrationState.ts";
+import { isOfStage } from "../../run/state/deriveState.ts";
 
 /** The Pulumi stack, and the Kubernetes context that the stack's config or the kubeconfig selects. */
 export interface Target {
@@ -116,14 +116,13 @@ export function placeOf({ namespace }: { readonly namespace: string }, { stack, 
 
 /** Builds the status from the facts that were read from the cluster. Has no side effects. */
 export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Target): Status {
-  const journal = valueOr(facts.journal, []);
+  const { phase, rollback, openStep } = migrationIn(facts);
   const lease = valueOr(facts.lease, undefined);
-  const last = journal.at(-1);
   // All releases of the namespace share the Lease.
   const otherRun = valueOr(facts.otherMigration, undefined)?.holder;
   const run =
     lease !== undefined && lease.holder !== otherRun && isHeld(lease, Date.parse(facts.takenAt))
-      ? { holder: clean(lease.holder), ...(last?.beat === "act" && { step: clean(last.step) }) }
+      ? { holder: clean(lease.holder), ...(openStep && { step: clean(openStep.step) }) }
       : undefined;
   const servers = serversOf(facts);
   const stages = facts.journal.known ? stagesOf(facts, config, run !== undefined) : [];
@@ -145,9 +144,8 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   const missingIssuer = missingIssuerAdvice(facts, served);
   const wayBack = facts.journal.known && !needsRepair(diagnosis) ? rollbackAdvice(facts, config) : undefined;
   const availability = availabilityOf(facts, config, diagnosis);
-  const { name: phase, isRollingBack } = phaseIn(facts);
   // Anything else that is wrong with the servers is more urgent.
-  const isWell = diagnosis.state === "available" && run === undefined && !isRollingBack;
+  const isWell = diagnosis.state === "available" && run === undefined && !rollback.isUnderWay;
   const staleReads = isWell ? staleReadsOf(facts, config) : undefined;
   const chart = chartInLabels(valueOr(facts.statefulSet, undefined)?.podLabels ?? {});
   return {
@@ -156,7 +154,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     namespace: config.namespace,
     release: config.release,
     ...target,
-    ...(facts.journal.known && { phase }),
+    ...(facts.journal.known && { phase: phase.name }),
     ...seen,
     ...(chart && { chart }),
     ...(availability && { availability }),
@@ -165,7 +163,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     ...(missingIssuer && { missingIssuer }),
     next: nextAdvice(facts, config, seen),
     ...(wayBack && { wayBack }),
-    ...(phase === "landed" && { duties: dutiesAfterLand(facts, config) }),
+    ...(phase.name === "landed" && { duties: dutiesAfterLand(facts, config) }),
   };
 }
 
@@ -233,32 +231,23 @@ function serversOf({ pods, servers }: StatusFacts): ServerStatus[] {
 
 /** Returns the state of each stage, as the journal records it. */
 export function stagesOf(
-  { journal }: Pick<StatusFacts, "journal">,
+  facts: StateSources,
   config: MigrationConfig,
   isRunning = false,
 ): StageStatus[] {
-  const entries = valueOr(journal, []);
-  const { completed, isRollingBack } = phaseOf(entries);
-  const repeats = (stage: Stage) => repeatsForMoreNodes(stage, entries, config.replicas);
-  const entriesOf = (stage: Stage) =>
-    entries.slice(repeats(stage) ? entries.findIndex(isEndOf(stage)) + 1 : 0).filter(isOfStage(stage));
-  const hasBegun = (stage: Stage) => entriesOf(stage).length > 0;
+  const migration = migrationIn(facts);
+  const repeats = (stage: Stage) => repeatsForMoreNodes(stage, migration, config.replicas);
+  const firstEnd = (stage: Stage) => migration.step(`passed-${stage}`).outcomes[0];
+  const stepsOf = (stage: Stage) => migration.after(repeats(stage) ? firstEnd(stage) : undefined).where(isOfStage(stage));
+  const hasBegun = (stage: Stage) => stepsOf(stage).count > 0;
   const shown = config.harden === undefined && !hasBegun("harden") ? MIGRATION_STAGES : STAGES;
   return shown.map((stage) => {
-    if (isDone(completed, stage) && !repeats(stage)) return { stage, state: "passed" };
+    if (isDone(migration.recorded.completed, stage) && !repeats(stage)) return { stage, state: "passed" };
     if (!hasBegun(stage)) return { stage, state: "to do" };
-    if (isRunning && !isRollingBack) return { stage, state: "running" };
-    if ((openRequest(entriesOf(stage)) ?? awaitedMerge(entriesOf(stage))) !== undefined)
+    if (isRunning && !migration.rollback.isUnderWay) return { stage, state: "running" };
+    if ((openRequest(stepsOf(stage)) ?? awaitedMerge(stepsOf(stage))) !== undefined)
       return { stage, state: "waiting" };
-    return { stage, state: endsWithRefusal(entriesOf(stage)) ? "refused" : "interrupted" };
+    return { stage, state: stepsOf(stage).endsWithRefusal() ? "refused" : "interrupted" };
   });
 }
 
-/**
- * Returns true if a step refused to continue in the last run. Steps of one stage can run in parallel, so the
- * refusal need not be the run's last journal entry.
- */
-function endsWithRefusal(entries: readonly JournalEntry[]): boolean {
-  const lastRun = entries.filter(({ holder }) => holder === entries.at(-1)?.holder);
-  return [...new Map(lastRun.map(({ step, beat }) => [step, beat])).values()].includes("refused");
-}

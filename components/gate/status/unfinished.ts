@@ -1,10 +1,8 @@
 // Finds what an interrupted command, or a change of the Helm values, has left unfinished on servers that work.
-import { isForward } from "../../cluster/journal.ts";
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { clean } from "../../text/text.ts";
 import { reaches, type MigrationConfig } from "../../config/configSchema.ts";
 import { SELF_HEAL_ANNOTATION } from "../../release/external/selfHeal.ts";
-import { isDone, phaseOf } from "../../run/state/deriveState.ts";
 import { LEADER_ONLY_ANNOTATION } from "../../server/leaderOnly.ts";
 import { nextStartOf } from "../diagnosis/nextStart.ts";
 import { isOutdated } from "../diagnosis/replacePod.ts";
@@ -12,22 +10,24 @@ import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { awaitsMigration } from "../derived/raftSource.ts";
 import { sealOf } from "../derived/seal.ts";
+import { isDone } from "../../run/state/migrationState.ts";
+import { migrationIn } from "../derived/progress.ts";
 
 /** Returns false before a migration, and while it or a rollback decides when the pods restart. */
 export function allowsRestart(facts: StatusFacts, config: MigrationConfig): boolean {
   if (awaitsMigration(facts, config)) return false;
-  const journal = valueOr(facts.journal, []);
-  const { name, completed } = phaseOf(journal);
+  const migration = migrationIn(facts);
+  const { phase, completed } = migration.recorded;
   // Users may delete the journal after the migration.
-  return journal.some(isForward)
-    ? name === "landed" || isDone(completed, "land")
+  return migration.hasAnyStep
+    ? phase.name === "landed" || isDone(completed, "land")
     : (sealOf(facts)?.storageType ?? valueOr(facts.renderedStorage, undefined)) === "raft";
 }
 
 /** Returns one sentence for each unfinished change. It assumes that no run is in progress. */
 export function unfinishedChanges(facts: StatusFacts, config: MigrationConfig): string[] {
   // A server on Raft without a journal may also be one whose migration has not begun.
-  const hasBegun = valueOr(facts.journal, []).some(isForward) || reaches(config.stage, "land");
+  const hasBegun = migrationIn(facts).hasAnyStep || reaches(config.stage, "land");
   const mayRollOut = hasBegun && allowsRestart(facts, config) && nextStartOf(facts).opensStore !== false;
   return [...serviceChanges(facts, config), ...(mayRollOut ? podChanges(facts) : [])];
 }

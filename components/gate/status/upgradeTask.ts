@@ -2,7 +2,6 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { chartIn, CURRENT_CHART, CURRENT_POD_MANAGEMENT } from "../../chart/chartVersion.ts";
 import { VALUES } from "../../chart/values.ts";
-import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
 import { serverContainer } from "../../cluster/serverContainer.ts";
 import { docsPath, own } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
@@ -29,6 +28,8 @@ import type { StatusFacts } from "../read/readStatusFacts.ts";
 import { readUpgradeFacts } from "../read/readUpgradeFacts.ts";
 import type { OpenTask } from "./openTasks.ts";
 import { sealsWithoutPlugin, upgradeObstacles, type UpgradeState } from "./upgradeObstacles.ts";
+import { currentState } from "../../run/state/deriveState.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
 
 const PAGE = "day-after.md#upgrade-openbao";
 const REASON = "2.6 and older get no security fixes";
@@ -53,8 +54,8 @@ export async function readUpgradeTask(
     reader.read("the journal", (kube) => readReleaseJournal(kube, config)),
     readUpgradeFacts(reader),
   ]);
-  const entries = currentEntries(valueOr(journal, undefined)?.run?.entries ?? []);
-  if (lastDone(entries, "resume") === undefined) return undefined;
+  const migration = currentState(valueOr(journal, undefined)?.run?.entries ?? []);
+  if (!migration.step("resume").isDone) return undefined;
   if (oldest === undefined)
     return {
       text: `It is not known which version of OpenBao the servers run. If it is older than ${CURRENT_MINOR}, upgrade it, because ${REASON}: ${docsPath(PAGE)}`,
@@ -64,7 +65,7 @@ export async function readUpgradeTask(
   if (!facts.known)
     return { text, fix: [`The commands are not known (${facts.why}). See ${docsPath(PAGE)}.`] };
   const runningSeals = Object.values(seen.servers).flatMap((one) => (one.known ? one.value.seal.type : []));
-  const state = { ...facts.value, runningSeals, store: recordedStore(entries) };
+  const state = { ...facts.value, runningSeals, store: recordedStore(migration) };
   return { text, fix: upgradeSteps(config, state, oldest), showsFix: true };
 }
 
@@ -78,9 +79,8 @@ function oldestVersion({ servers, pods }: Servers): string | undefined {
   return versions.filter((one) => one.includes(".")).sort(compareVersions)[0];
 }
 
-function recordedStore(entries: readonly JournalEntry[]): UpgradeState["store"] {
-  const last = entries
-    .filter(isEntryOf(["ending", "snapshot-command"], "done"))
+function recordedStore(migration: MigrationState): UpgradeState["store"] {
+  const last = migration.step(["ending", "snapshot-command"]).results
     .findLast(({ observed }) => observed.storeUse !== undefined);
   return last?.observed.storeUse && { ...last.observed.storeUse, day: clean(last.time.slice(0, 10)) };
 }

@@ -7,6 +7,7 @@ import { ownSecret, type SecretObject } from "../../cluster/ownSecret.ts";
 import type { Journal } from "../../cluster/journal.ts";
 import type { Lock } from "../keys/lockedData.ts";
 import { lockDigests, unlockDigests, type Credentials } from "./lockedDigests.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 const PREFIX = "openbao-raft-migration-inventory";
 const KEY_NAME = `${PREFIX}-key`;
@@ -91,7 +92,7 @@ export async function saveInventory(
   inventory: Inventory,
 ): Promise<void> {
   const [kube, namespace] = [ctx.kube, ctx.input.namespace];
-  const { listing, lock, digests } = await lockDigests(inventory, ctx, await ctx.journal.entries());
+  const { listing, lock, digests } = await lockDigests(inventory, ctx, recordsOf(await ctx.journal.entries()));
   const index = await findIndex(kube, namespace, label);
   const [used, generation] = index?.generation === "a" ? GENERATIONS : [...GENERATIONS].reverse();
   await removeChunks(kube, namespace, label, generation);

@@ -1,7 +1,6 @@
 // Keeps the digests of a stored inventory from everybody who cannot read the store. The HMAC key is in a Secret, so that ids
 // stay the same for whoever continues the migration. With that key and a digest, anybody could test a guess of a value.
 import { gunzipSync, gzipSync } from "node:zlib";
-import type { JournalEntry } from "../../cluster/journal.ts";
 import type { Credential } from "../keys/concealed.ts";
 import { NoKey } from "../keys/keySecret.ts";
 import { lockData, OPENERS, unlockData, type Lock, type Opener } from "../keys/lockedData.ts";
@@ -9,6 +8,7 @@ import { NoToken } from "../keys/tokenProblem.ts";
 import { isProvenKey, newestProof } from "../keys/unsealMethod.ts";
 import { digestOfEntries } from "./digester.ts";
 import type { Inventory, InventoryEntry } from "./entries.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 export interface Credentials {
   token(): Promise<Credential>;
@@ -29,9 +29,9 @@ export interface LockedInventory {
 export async function lockDigests(
   inventory: Inventory,
   credentials: Credentials,
-  journal: readonly JournalEntry[],
+  records: StepRecords,
 ): Promise<LockedInventory> {
-  const proof = newestProof(journal)?.observed;
+  const proof = newestProof(records)?.observed;
   const stored = proof?.fingerprint === undefined ? undefined : await find(credentials, "unsealKey");
   const unsealKey = proof !== undefined && isProvenKey(proof, stored) ? stored : undefined;
   const token = await (unsealKey === undefined ? credentials.token() : find(credentials, "token"));

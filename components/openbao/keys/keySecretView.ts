@@ -1,4 +1,3 @@
-import type { JournalEntry } from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import {
   unlessNoKey,
@@ -19,6 +18,7 @@ import { keyBytes } from "./shamir.ts";
 import { isProvenKey, isProvenMethod, newestProof } from "./unsealMethod.ts";
 import { at, booleanAt, labelsAt, listAt, textAt } from "../../cluster/fields.ts";
 import { reveal, type Concealed } from "./concealed.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 /** Describes the format of a stored key or token. It never contains the key itself. */
 export interface KeyShape {
@@ -135,9 +135,9 @@ export interface KeyProofView {
 export function keyProofView(
   secret: KeySecretObject | undefined,
   { keySecret, keyFile, unseal }: Settings,
-  journal: readonly JournalEntry[],
+  records: StepRecords,
 ): KeyProofView | undefined {
-  const proof = newestProof(journal);
+  const proof = newestProof(records);
   if (typeof proof?.observed.store !== "string") return undefined;
   const { time, observed } = proof;
   const isSameMethod = isProvenMethod(observed, unseal);

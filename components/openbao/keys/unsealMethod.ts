@@ -1,10 +1,10 @@
 // Decides who unseals the servers, and whether the unseal key is still the key that was verified. The
 // preflight checks and the steps read the cluster at different times, and both use these rules.
 import type { Facts } from "../../cluster/stepFacts.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import type { SealStatus } from "../openBaoStatus.ts";
 import { keyFingerprint } from "./proveKey.ts";
 import type { Credential } from "./concealed.ts";
+import type { StepEntry, StepRecords } from "../../cluster/stepRecords.ts";
 
 /**
  * Who unseals a server. With "secret", this program uses the key or key shares in the key Secret or the
@@ -33,8 +33,8 @@ export function unsealMethodOf(
  * Determines the unseal method when no server responds. It is auto-unseal if the journal's record of the
  * unseal key test (step key-proof) says so, and the configured method otherwise.
  */
-export function recordedUnsealMethod(unseal: Configured, journal: readonly JournalEntry[]): UnsealMethod {
-  return newestProof(journal)?.observed.opener === "itself" ? "itself" : unseal;
+export function recordedUnsealMethod(unseal: Configured, records: StepRecords): UnsealMethod {
+  return newestProof(records)?.observed.opener === "itself" ? "itself" : unseal;
 }
 
 declare module "../../cluster/stepFacts.ts" {
@@ -45,8 +45,8 @@ declare module "../../cluster/stepFacts.ts" {
 }
 
 /** Returns the journal's most recent successful verification of the unseal key. */
-export function newestProof(journal: readonly JournalEntry[]): JournalEntry<"key-proof"> | undefined {
-  return journal.findLast(isEntryOf(["key-proof", "key-proof-cutover", "key-test"], "done"));
+export function newestProof(records: StepRecords): StepEntry<"key-proof"> | undefined {
+  return records.step(["key-proof", "key-proof-cutover", "key-test"]).result;
 }
 
 /**

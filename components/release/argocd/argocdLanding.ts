@@ -17,11 +17,11 @@ import { wantedReplicas, wantsRaft, type DesiredValues } from "../release.ts";
 import { hasMigrationValues } from "../values/originalValues.ts";
 import { whyPauseIsBroken } from "./brokenPause.ts";
 import { NotMerged } from "../../run/awaitedMerge.ts";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { docsPath } from "../../config/commands.ts";
 import { UNLESS_SHARED } from "../deliveryAdvice.ts";
 import { askForPins } from "../fileStorage/askForPins.ts";
 import { readLiveServer } from "../fileStorage/liveServer.ts";
+import { readState } from "../../run/state/readState.ts";
 
 const NEW_DEFAULTS =
   "If the diff selects another storage, or OpenBao 2.7 or later, do not sync yet. A newer chart has these defaults, and the server would not open its files.";
@@ -39,7 +39,7 @@ export const argocdLanding: OverrideLanding = {
     if (difference === undefined) return refuseOldValues(ctx);
     if (!difference.isCompared) return `the automatic sync stays off, because ${difference.text}`;
     // Only after the user was asked for the merge can the difference have another cause.
-    const wasAsked = (await ctx.journal.entries()).some(isEntryOf("resume", "refused"));
+    const wasAsked = (await readState(ctx)).step("resume").refusals.length > 0;
     const detail = `. ${difference.text}. If you have merged the values already, see ${docsPath("delivery.md#if-the-stage-still-waits")}`;
     throw new NotMerged(
       `Argo CD stays paused until it finds the new values in Git. Do not press Sync${wasAsked ? detail : ""}`,

@@ -12,8 +12,8 @@ import { readPin, type Pin } from "./pinnedRelease.ts";
 import { isEntryFor, serverObjects } from "./serverObjects.ts";
 import { isBlocked } from "./syncBlock.ts";
 import { INITIATOR, operationId } from "./syncOperation.ts";
-import { isEntryOf, isOfMigration, ROLLBACK_END } from "../../cluster/journal.ts";
 import { readJournalOf } from "../../run/state/releaseJournal.ts";
+import { hasRollbackEnded } from "../../run/state/history.ts";
 
 export const REPAIR_PAUSE: readonly RemedyPart[] = [
   "Pause the Application again, with the Helm values of the migration:",
@@ -27,7 +27,7 @@ export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Pro
   const application = await kube.get<KubeObject>(pin.path);
   const [described, syncer] = [describeApplication(application), whoSynced(application, pin, name)];
   // If Git has changed during the pause, the end of a rollback asks the user for a sync, and checks its result.
-  const by = syncer === undefined || (await hasRollbackEnded(kube, name)) ? undefined : syncer;
+  const by = syncer === undefined || (hasRollbackEnded(await readJournalOf(kube, name))) ? undefined : syncer;
   const isAutomated = hasAutoSync(application);
   if (!isAutomated && by === undefined) return undefined;
   const events = [
@@ -40,10 +40,6 @@ export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Pro
   };
 }
 
-async function hasRollbackEnded(kube: KubeReader, name: ReleaseName): Promise<boolean> {
-  const entries = await readJournalOf(kube, name);
-  return entries.findLastIndex(isEntryOf(ROLLBACK_END, "done")) > entries.findLastIndex(isOfMigration);
-}
 
 /** Names whoever has requested a sync of the server's objects since the pause began, other than this program. */
 export function whoSynced(application: KubeObject, { lastSync }: Pin, name: ReleaseName): string | undefined {

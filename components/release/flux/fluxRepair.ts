@@ -13,22 +13,23 @@ import { addedServiceValues, replicasLayer } from "../values/serviceValues.ts";
 import { ownersSoFar } from "./fieldConflicts.ts";
 import type { HelmRelease } from "./helmRelease.ts";
 import { ownChart } from "./ownChart.ts";
-import type { JournalEntry } from "../../cluster/journal.ts";
 import type { ServerConfig } from "../../openbao/config/configBlocks.ts";
 import { haRaftConfig } from "../../openbao/config/targetValues.ts";
 import { derivesValues } from "../../run/raftSource.ts";
 import { originalValues } from "../values/originalValues.ts";
 import { valueIn, VALUES, type HelmValues } from "../../chart/values.ts";
+import { readState } from "../../run/state/readState.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<boolean> {
   if (!hasOtherValues) return false;
   const { kube, input } = ctx;
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   // The values have one replica until all followers have joined.
-  const replicas = joinedNodes(entries, input.replicas) === input.replicas ? input.replicas : 1;
+  const replicas = joinedNodes(migration, input.replicas) === input.replicas ? input.replicas : 1;
   const values = mergedChanges(
-    await lostLayer(ctx, entries),
-    replicasLayer(replicas, addedServiceValues(entries)),
+    await lostLayer(ctx, migration),
+    replicasLayer(replicas, addedServiceValues(migration)),
   );
   const path = releasePath(input);
   const patched = await kube.mergePatch<HelmRelease>(path, { spec: { values: ownValues(input, values) } });
@@ -37,10 +38,10 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
 }
 
 /** @throws Refused if no revision in Helm's history has a server config for Raft (F53) */
-async function lostLayer(ctx: StepContext, entries: readonly JournalEntry[]): Promise<HelmValues> {
+async function lostLayer(ctx: StepContext, migration: StepRecords): Promise<HelmValues> {
   const { kube, input } = ctx;
   const release = await readRelease(kube, input);
-  const isDerived = derivesValues(input.method, entries);
+  const isDerived = derivesValues(input.method, migration);
   if (!input.method.fromFileStorage && !isDerived && wantsRaft(release)) return {};
   const configs = await raftConfigsInHistory(ctx, release);
   // A single Raft node may have had a Raft config of its own.

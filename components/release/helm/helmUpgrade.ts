@@ -27,6 +27,7 @@ import { helm } from "../../config/commands.ts";
 import { repeatAfterLoss } from "../../cluster/link/linkWatch.ts";
 import { settleRelease } from "./plainHelmRelease.ts";
 import { MODE_DEFAULTS } from "../../chart/modes.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /**
  * How long a revision that this program started may stay pending before its Helm process is considered dead.
@@ -120,7 +121,7 @@ async function withoutRaftDefaults(
 ): Promise<HelmRecord["chart"]> {
   const values = record(chart["values"]);
   if (!wantsRaft({ values })) return chart;
-  const services = serviceLayer(addedServiceValues(await journal.entries()), true);
+  const services = serviceLayer(addedServiceValues(await readState({ journal })), true);
   return { ...chart, values: merged(merged(values, MODE_DEFAULTS), services) };
 }
 

@@ -1,5 +1,4 @@
 import type { V1CronJob } from "@kubernetes/client-node";
-import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
 import { whoResumed } from "../flux/fieldConflicts.ts";
 import type { StepContext, Obstacle } from "../../run/step.ts";
@@ -11,7 +10,10 @@ import { helmReleaseIn } from "../flux/helmRelease.ts";
 import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceSet.ts";
 import { requestNow } from "../flux/fluxPause.ts";
 import { annotateResourceSet } from "../flux/fluxCommands.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
+import { currentState } from "../../run/state/deriveState.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
+import { readState } from "../../run/state/readState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 /** An object that can be suspended: a Kustomization, a HelmRelease or a CronJob. */
 export interface Suspendable extends KubeObject {
@@ -143,11 +145,11 @@ export function ownerUnpausePatch(path: string, before: BeforePause | undefined)
  */
 export async function journaledRecord(ctx: StepContext): Promise<PauseRecord> {
   const all = (await ctx.journal.run())?.entries ?? [];
-  return recordIn(currentEntries(all)) ?? recordIn(all) ?? {};
+  return recordIn(currentState(all)) ?? recordIn(recordsOf(all)) ?? {};
 }
 
-function recordIn(entries: readonly JournalEntry[]): PauseRecord | undefined {
-  const pauses = entries.filter(isEntryOf(["pause", "rollback-begin"], "act"));
+function recordIn(migration: StepRecords): PauseRecord | undefined {
+  const pauses = migration.step(["pause", "rollback-begin"]).starts;
   return pauses.map(({ observed }) => observed.before).findLast((before) => before !== undefined);
 }
 
@@ -210,7 +212,7 @@ export function resumedBySomebody(writers: readonly Writer[], release: string): 
  * and a run that has lost Pulumi's state executes every step again (F5).
  */
 export async function hasResumed(ctx: StepContext): Promise<boolean> {
-  return phaseOf(await ctx.journal.entries()).name === "landed";
+  return (await readState(ctx)).phase.name === "landed";
 }
 
 /**

@@ -20,6 +20,7 @@ import { liveObject } from "../edits/liveObject.ts";
 import { ifForbidden } from "../ifForbidden.ts";
 import { addedObjects, NODE_ID } from "../../chart/objects.ts";
 import { nodeIdPatch } from "../../chart/raftRendering.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /** These kinds are never deleted or patched from a manifest, because they contain data or run the server. */
 const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];
@@ -106,7 +107,7 @@ async function addedSinceStart(
   { kube, input, journal }: StepContext,
   set: V1StatefulSet,
 ): Promise<[string, Leftover][]> {
-  const [first] = await journal.entries();
+  const { first } = await readState({ journal });
   const instance = set.metadata?.labels?.[INSTANCE];
   if (first === undefined || instance === undefined) return [];
   const live = await Promise.all(

@@ -1,12 +1,13 @@
 // The Helm values that make the chart's Services route only to ready pods. The migration only ever adds such a
 // value where the user has set none, so the journal's list of the added values is all that a rollback needs
 // (docs/adr/0019-services-route-to-ready-pods.md).
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import type { StepContext } from "../../run/step.ts";
 import { mergedChanges } from "./mergeValues.ts";
 import { OWNED_VALUES, replicaValues } from "../../chart/modes.ts";
 import { activeService, standbyService, uiService } from "../../chart/objects.ts";
 import { helmValues, pathOf, valueIn, VALUES } from "../../chart/values.ts";
+import { readState } from "../../run/state/readState.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 export const SERVICE_VALUES = [VALUES.servicePublishesNotReady, VALUES.uiPublishesNotReady] as const;
 
@@ -35,12 +36,12 @@ export function replicasLayer(replicas: number, names: readonly ServiceValue[]):
 }
 
 /** Returns the Service values that this migration has added, or has begun to add. */
-export function addedServiceValues(entries: readonly JournalEntry[]): ServiceValue[] {
-  const added = entries.filter(isEntryOf("service-values")).flatMap(({ observed }) => observed.added ?? []);
+export function addedServiceValues(migration: StepRecords): ServiceValue[] {
+  const added = migration.step("service-values").all.flatMap(({ observed }) => observed.added ?? []);
   return SERVICE_VALUES.filter((name) => added.includes(name));
 }
 
 /** Returns the paths of all Helm values that this migration sets. */
 export async function ownedValues({ journal }: StepContext): Promise<(readonly string[])[]> {
-  return [...OWNED_VALUES, ...addedServiceValues(await journal.entries()).map(pathOf)];
+  return [...OWNED_VALUES, ...addedServiceValues(await readState({ journal })).map(pathOf)];
 }

@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import { STAGES, type Stage } from "../../config/configSchema.ts";
-import { isEntryOf, type JournalEntry, type JournalRun, type EntryKind } from "../../cluster/journal.ts";
+import type { JournalRun } from "../../cluster/journal.ts";
 import { planDigest, planParts } from "./planDigest.ts";
+import { type StepRecords, type StepEntry, recordsOf } from "../../cluster/stepRecords.ts";
 
 /**
  * Clocks differ between machines, so a journal entry may be dated up to this long before the creation of the
@@ -67,9 +68,9 @@ export function linkBefore(stages: Evidence["stages"], stage: Stage): string | u
  * Returns the journal entries that were written after the journal's ConfigMap was created. A journal that was
  * restored or copied also contains older entries, which do not count (F5, F66).
  */
-export function entriesOfRun(run: JournalRun): readonly JournalEntry[] {
+export function entriesOfRun(run: JournalRun): StepRecords {
   const from = Date.parse(run.createdAt) - CLOCK_TOLERANCE_MS;
-  return run.entries.filter((entry) => Date.parse(entry.time) >= from);
+  return recordsOf(run.entries).where((entry) => Date.parse(entry.time) >= from);
 }
 
 /**
@@ -79,8 +80,7 @@ export function entriesOfRun(run: JournalRun): readonly JournalEntry[] {
 export function buildEvidence(run: JournalRun): Evidence {
   const stages: Evidence["stages"] = {};
   for (const stage of STAGES) {
-    const entry = entriesOfRun(run)
-      .filter(isEntryOf(passedId(stage), "done"))
+    const entry = entriesOfRun(run).step(passedId(stage)).results
       .find(({ observed }) => observed.runId === run.id);
     if (entry === undefined) continue;
     const { passedAt, planDigest: digest, plan, link } = entry.observed;
@@ -139,17 +139,17 @@ function findStageProblem(
  * has acted, so the stage does not count.
  */
 export function notPassed(
-  entries: readonly JournalEntry[],
+  records: StepRecords,
   steps: readonly string[],
   program: string,
 ): string | undefined {
-  const has = (step: string, ...kinds: EntryKind[]) =>
-    entries.filter(isEntryOf(step, ...kinds)).some((entry) => entry.program === program);
+  const isOwn = (entry: StepEntry) => entry.program === program;
+  const hasStarted = (step: string) => records.step(step).starts.some(isOwn);
   for (const [index, step] of steps.entries()) {
-    const others = entries.some((entry) => entry.step === step && entry.program !== program);
+    const others = !records.step(step).all.every(isOwn);
     const by = others ? " by this version of the program" : " in this run";
-    if (!has(step, "done", "found")) return `step ${step} was not done${by}`;
-    const hasActed = has(step, "act") || (index > 0 && has(steps[index - 1]!, "act"));
+    if (!records.step(step).outcomes.some(isOwn)) return `step ${step} was not done${by}`;
+    const hasActed = hasStarted(step) || (index > 0 && hasStarted(steps[index - 1]!));
     if (!hasActed) return `step ${step} found its work already done, but that work was not done${by}`;
   }
   return undefined;

@@ -1,59 +1,35 @@
-// Derives how far the migration has come. Commands, the gate, steps and the report all read this one answer.
-// The phase says nothing about health: gate/diagnosis finds out whether OpenBao is available.
-import { isEntryOf, isForward, type JournalEntry } from "../../cluster/journal.ts";
+// Derives the state of a migration (migrationState.ts) from the journal, and from what is known of the cluster.
+import type { Progress } from "./migrationState.ts";
+import { isEntryOf, isForward, type JournalEntry, currentEntries } from "../../cluster/journal.ts";
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { STAGES, type Stage } from "../../config/configSchema.ts";
 import { MIGRATION_METHODS, type MigrationMethod } from "../../config/migrationMethod.ts";
-import { repeatsForMoreNodes } from "../growth.ts";
-import { isMigrated } from "../isMigrated.ts";
-import { planSteps } from "../plan.ts";
-import { refusalIn } from "../../cluster/olderEntries.ts";
+import { repeatsForMoreNodes } from "./growth.ts";
+import { type MigrationState, isDone, type Phase, type SwitchingServer, type OldStore } from "./migrationState.ts";
+import { recordsOf, type StepRecords } from "../../cluster/stepRecords.ts";
+import { rollbackProgress } from "./rollbackProgress.ts";
 import { lineOf } from "../../cluster/stepIds.ts";
+import { planSteps } from "../plan.ts";
+import type { EveryStep } from "../../cluster/stepFacts.ts";
 
-/**
- * The phases in their order.
- * - "preparing": the cutover has not begun, or a finished rollback has undone it.
- * - "paused": the cutover has paused the release, and has not touched the server or its Helm values.
- * - "switching": the cutover has asked for the Raft values or has begun step stop, and no run has recorded the
- *   unseal on Raft. The old server may still run, and the new one may already serve.
- * - "on-raft": the data is on Raft, and a rollback is still possible.
- * - "landed": stage land has made the migration permanent.
- */
-export type PhaseName = "preparing" | "paused" | "switching" | "on-raft" | "landed";
+type Store = { readonly storageType: string; readonly initialized: boolean };
 
-export interface Phase {
-  readonly name: PhaseName;
-  /** The last stage that is complete, and that does not have to run again for more nodes. */
-  readonly completed: Stage | "none";
-  /** True if the server starts on a Raft store that has the data. No step from before the stop may then run again. */
-  readonly isOnRaft: boolean;
-  /**
-   * True once step stop has prepared the copy in the server's pod. From then on, the server may have started on
-   * Raft and accepted writes without a trace in the journal.
-   */
-  readonly copiesInPod: boolean;
-  /** True if a rollback has begun and is not finished. `name` then says where it began. */
-  readonly isRollingBack: boolean;
-  /**
-   * Present from when a step begins to stop the server until a step records that it is unsealed. `since` is
-   * the time (RFC 3339) of the stop, or that of the step's start if the stop was not recorded.
-   */
-  readonly outage?: { readonly of: "cutover" | "rollback"; readonly since: string };
-  /** When step resume began to make the migration permanent (RFC 3339). */
-  readonly landedAt?: string;
-}
-
-/** What is known besides the journal. Without it, the phase is the one that the last run has recorded. */
-export interface PhaseFacts {
+/** What is known besides the journal. Without it, the state is the one that the last run has recorded. */
+export interface ClusterFacts {
   /** The migration method. The default is migrate. */
   readonly method?: MigrationMethod;
   /** The config key replicas. */
   readonly replicas?: number;
+  /** The replica count of the StatefulSet. */
+  readonly wantedPods?: number;
   /** The pod `<release>-0`, which shows a copy that has finished while no run was watching. */
-  readonly firstPod?: Pick<PodView, "copy" | "setsNodeId">;
+  readonly firstPod?: Pick<PodView, "copy" | "setsNodeId"> & Partial<Pick<PodView, "ready" | "terminating">>;
+  /** The seal status of that pod's server, if it answers. */
+  readonly firstServer?: Store & { readonly sealed: boolean };
   /** The storage of the servers that answer. It corrects a journal that is lost or belongs to another server. */
-  readonly stores?: readonly { readonly storageType: string; readonly initialized: boolean }[];
-  /** Whether the release has this program's pause mark. It is used only if the journal lacks the cutover. */
+  readonly stores?: readonly Store[];
+  readonly hasActiveServer?: boolean;
+  /** Whether the release has this program's pause mark. */
   readonly isPaused?: boolean;
   /** Whether every server is a Raft voter. It is used only if the journal lacks stage replicas. */
   readonly hasAllVoters?: boolean;
@@ -64,26 +40,48 @@ export const STOP_STEPS = ["stop", "rollback-stop"] as const;
 export const UNSEAL_STEPS = ["unseal-0", "rollback-unseal"] as const;
 
 /** @param entries the entries of the current attempt, as `currentEntries` and `Journal.entries` return them */
-export function phaseOf(entries: readonly JournalEntry[], facts: PhaseFacts = {}): Phase {
+export function deriveState(entries: readonly JournalEntry[], facts?: ClusterFacts): MigrationState {
+  const records = recordsOf(entries);
+  const recorded = progressOf(entries, {});
+  const { phase, completed, isOnRaft } = facts === undefined ? recorded : progressOf(entries, facts);
+  const { method, wantedPods, firstServer, hasActiveServer } = facts ?? {};
+  const wasOnRaft = method?.keepsStore === true && firstServer?.storageType === "raft";
+  const outage = openOutage(entries, facts ?? {});
+  return {
+    ...records,
+    phase,
+    completed,
+    recorded: { phase: recorded.phase, completed: recorded.completed },
+    isOnRaft,
+    isUnsealedOnRaft: isOnRaft && firstServer?.sealed === false,
+    hasRaftLeader: (wantedPods ?? 0) > 0 && hasActiveServer === true && (wasOnRaft || isOnRaft),
+    copiesInPod: copiesInPod(entries),
+    oldStore: oldStoreOf(records),
+    ...(outage !== undefined && { outage }),
+    isStoppedByRun: wantedPods === 0 || hasRollbackStopped(entries),
+    rollback: rollbackProgress(entries, phase),
+    entries,
+  };
+}
+
+/** Returns the state of the last attempt in a journal's whole history. */
+export function currentState(history: readonly JournalEntry[]): MigrationState {
+  return deriveState(currentEntries(history));
+}
+
+function progressOf(entries: readonly JournalEntry[], facts: ClusterFacts): Progress & { isOnRaft: boolean } {
   const landedAt = landingTime(entries);
   const recorded = recordedStage(entries);
   const isSwitched = isDone(recorded, "cutover") || entries.some(isEntryOf("unseal-0", "done", "found"));
   const isOnRaft = landedAt !== undefined || hasDataOnRaft(entries, facts, isSwitched);
-  const outage = openOutage(entries, facts);
   return {
-    name: landedAt === undefined ? nameBeforeLanding(entries, facts, isSwitched, isOnRaft) : "landed",
+    phase:
+      landedAt === undefined
+        ? phaseBeforeLanding(entries, facts, isSwitched, isOnRaft)
+        : { name: "landed", at: landedAt },
     completed: completedStage(entries, facts, recorded, isOnRaft),
     isOnRaft,
-    copiesInPod: copiesInPod(entries),
-    isRollingBack: landedAt === undefined && entries.some(isEntryOf("rollback-begin", "act")),
-    ...(outage !== undefined && { outage }),
-    ...(landedAt !== undefined && { landedAt }),
   };
-}
-
-/** Returns true if `stage` is complete, given that `completed` is the last complete stage. */
-export function isDone(completed: Stage | "none", stage: Stage): boolean {
-  return completed !== "none" && STAGES.indexOf(stage) <= STAGES.indexOf(completed);
 }
 
 const STAGE_OF_STEP: ReadonlyMap<string, string> = new Map(
@@ -93,7 +91,7 @@ const STAGE_OF_STEP: ReadonlyMap<string, string> = new Map(
 );
 
 /** Returns a filter for the journal entries of a stage's steps. */
-export function isOfStage(stage: Stage): (entry: JournalEntry) => boolean {
+export function isOfStage(stage: Stage): (entry: { readonly step: string }) => boolean {
   return ({ step }) => STAGE_OF_STEP.get(lineOf(step)) === stage;
 }
 
@@ -111,7 +109,7 @@ function recordedStage(entries: readonly JournalEntry[]): Stage | "none" {
 
 function completedStage(
   entries: readonly JournalEntry[],
-  { replicas = 1, hasAllVoters }: PhaseFacts,
+  { replicas = 1, hasAllVoters }: ClusterFacts,
   recorded: Stage | "none",
   isOnRaft: boolean,
 ): Stage | "none" {
@@ -121,33 +119,78 @@ function completedStage(
     if (hasAllVoters === true && (isLost || replicas > 1)) return "replicas";
     if (isLost) return "cutover";
   }
-  if (repeatsForMoreNodes("replicas", entries, replicas)) return "cutover";
-  return isDone(recorded, "verify") && repeatsForMoreNodes("verify", entries, replicas)
+  if (repeatsForMoreNodes("replicas", recordsOf(entries), replicas)) return "cutover";
+  return isDone(recorded, "verify") && repeatsForMoreNodes("verify", recordsOf(entries), replicas)
     ? "replicas"
     : recorded;
 }
 
-function nameBeforeLanding(
+function phaseBeforeLanding(
   entries: readonly JournalEntry[],
-  { isPaused }: PhaseFacts,
+  facts: ClusterFacts,
   isSwitched: boolean,
   isOnRaft: boolean,
-): PhaseName {
-  if (isSwitched) return "on-raft";
-  if (entries.some(isEntryOf(["ask-raft-values", "stop"], "act", "done", "found"))) return "switching";
+): Phase {
+  if (isSwitched) {
+    const isReverted = !isOnRaft && !entries.some(isEntryOf("rollback-begin", "act"));
+    return { name: "on-raft", history: isReverted ? "reverted" : "recorded" };
+  }
   const hasPaused = entries.some(isEntryOf("pause", "act", "done", "found"));
-  // Without a journal, a paused release may be at any point of the cutover.
-  if (!hasPaused && isPaused === true) return "switching";
-  return isOnRaft ? "on-raft" : hasPaused ? "paused" : "preparing";
+  const isSwitching =
+    entries.some(isEntryOf(["ask-raft-values", "stop"], "act", "done", "found")) ||
+    // Without a journal, a paused release may be at any point of the cutover.
+    (!hasPaused && facts.isPaused === true);
+  if (isSwitching) return { name: "switching", server: switchingServer(entries, facts, isOnRaft) };
+  if (isOnRaft) return { name: "on-raft", history: hasPaused ? "recorded" : "unrecorded" };
+  return { name: hasPaused ? "paused" : "preparing" };
+}
+
+function switchingServer(
+  entries: readonly JournalEntry[],
+  { wantedPods, firstPod, firstServer, isPaused }: ClusterFacts,
+  isOnRaft: boolean,
+): SwitchingServer {
+  if (isOnRaft && firstServer?.sealed === false) return "unsealed";
+  const isPodKept = wantedPods === 1 && firstPod?.terminating === false;
+  const runs = isPodKept && (firstPod.ready === true || firstServer !== undefined);
+  const isBeforeStop = entries.some(isEntryOf("pause")) && !entries.some(isEntryOf("stop", "done", "found"));
+  if (!isOnRaft && runs && isBeforeStop) return "old";
+  return isPaused === true && (wantedPods ?? 1) <= 1 ? "stopped" : "unguarded";
+}
+
+function oldStoreOf(records: StepRecords): OldStore {
+  const stop = records.step("stop");
+  const stopped = stop.result ?? stop.starts.at(-1);
+  // Use the first entry, because a killed attempt may already have changed the server's config by the time of
+  // the next entry.
+  const from = records.step("set-aside").starts[0]?.observed.storage;
+  return {
+    ...(stopped !== undefined && { lastWrittenAt: stopped.time }),
+    isReplaced: records.step(["set-aside", "restore", "init"]).hasStarted,
+    ...((from === "file" || from === "raft") && { setAsideFrom: from }),
+    isDeleted: records.step("cleanup-file-data").hasStarted,
+  };
+}
+
+/** If the cutover has restarted the server and not unsealed it, step rollback-stop only has to have begun. */
+function hasRollbackStopped(entries: readonly JournalEntry[]): boolean {
+  const isInCutover = copiesInPod(entries) && !entries.some(isEntryOf("unseal-0", "done", "found"));
+  const stop = entries.findLastIndex(isEntryOf("rollback-stop", isInCutover ? "act" : "done", "found"));
+  return stop > entries.findLastIndex(isForward);
+}
+
+/** Returns true if a server with this seal status runs on an initialised Raft store that has the migrated data. */
+export function isMigrated({ movedBy }: MigrationMethod, seal: Store | undefined, records: StepRecords): boolean {
+  return seal?.storageType === "raft" && seal.initialized && (movedBy === undefined || records.step(movedBy).isDone);
 }
 
 function hasDataOnRaft(
   entries: readonly JournalEntry[],
-  { method = MIGRATION_METHODS.migrate, firstPod, stores = [] }: PhaseFacts,
+  { method = MIGRATION_METHODS.migrate, firstPod, stores = [] }: ClusterFacts,
   isSwitched: boolean,
 ): boolean {
   const done = (step: string): boolean => entries.some(isEntryOf(step, "done"));
-  if (stores.some((store) => isMigrated(method, store, done))) return true;
+  if (stores.some((store) => isMigrated(method, store, recordsOf(entries)))) return true;
   const isOnFiles = stores.some(({ storageType, initialized }) => storageType === "file" && initialized);
   if (isOnFiles || entries.some(isEntryOf("rollback-swap", "done", "found"))) return false;
   if (isSwitched) return true;
@@ -166,11 +209,11 @@ function wasRefused(act: JournalEntry, later: readonly JournalEntry[]): boolean 
   const end = later.find(
     ({ step, holder, beat }) => step === act.step && holder === act.holder && beat !== "act",
   );
-  const hazard = end && refusalIn(end).hazard;
+  const { hazard }: EveryStep = end?.beat === "refused" ? end.observed : {};
   return act.beat === "act" && hazard !== undefined && hazard !== "F53";
 }
 
-function openOutage(entries: readonly JournalEntry[], { stores = [] }: PhaseFacts): Phase["outage"] {
+function openOutage(entries: readonly JournalEntry[], { stores = [] }: ClusterFacts): MigrationState["outage"] {
   const open = entries.slice(entries.findLastIndex(isEntryOf(UNSEAL_STEPS, "done", "found")) + 1);
   const isOldServerKept = stores.some(({ storageType }) => storageType === "file") && !copiesInPod(open);
   const stops = open.filter(isEntryOf(STOP_STEPS, "act", "done")).filter((stop) => {

@@ -1,7 +1,9 @@
 // What the journal knows about the issuer of identity tokens (openbao/issuer.ts). The issuer is no secret, because every
 // identity token shows it. The journal has it so that anybody can restore it after a run has died.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import { isEntryOf } from "../../cluster/journal.ts";
 import type { Issuers } from "../../openbao/issuer.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
+import type { MigrationState } from "./migrationState.ts";
 
 interface IssuerRecord {
   /** The issuers of the store that is about to be copied. An empty one has been removed since an earlier record. */
@@ -31,17 +33,17 @@ export interface PendingIssuers {
 
 /** Returns the newest entry that has the issuers themselves. */
 export function lastIssuerRecord(
-  entries: readonly JournalEntry[],
+  records: StepRecords,
   id: RecordId,
 ): Partial<IssuerRecord> | undefined {
-  return entries.filter(isEntryOf(id)).findLast(({ observed }) => observed.issuers !== undefined)?.observed;
+  return records.step(id).all.findLast(({ observed }) => observed.issuers !== undefined)?.observed;
 }
 
 /**
  * Returns the issuers that the cutover or a rollback has to write after its unseal, unless a run has seen that they have
  * arrived. A rollback to the old file storage has nothing to write, because that storage still has its issuers.
  */
-export function pendingIssuers(entries: readonly JournalEntry[]): PendingIssuers | undefined {
+export function pendingIssuers({ entries }: Pick<MigrationState, "entries">): PendingIssuers | undefined {
   const swap = entries.findLast(isEntryOf("rollback-swap", "done", "found"));
   if (swap?.beat === "done" && swap.observed.kept === undefined) return undefined;
   const [record, step] =

@@ -4,7 +4,6 @@
 import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { firstHasEveryWrite } from "./rollbackProgress.ts";
 import { STOP_STEPS, UNSEAL_STEPS } from "./deriveState.ts";
-import { refusalIn } from "../../cluster/olderEntries.ts";
 import { FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
 
 export interface Outage {
@@ -126,7 +125,7 @@ export function findOutages(history: readonly JournalEntry[], now: Present): Out
  * the followers are still voters.
  */
 function losesQuorum(entry: JournalEntry, before: () => readonly JournalEntry[]): boolean {
-  return isEntryOf("rollback-ask-values", "act")(entry) && !firstHasEveryWrite(before());
+  return isEntryOf("rollback-ask-values", "act")(entry) && !firstHasEveryWrite({ entries: before() });
 }
 
 /** True if OpenBao was available at the time of the entry, or shortly before it. */
@@ -134,7 +133,7 @@ function showsAvailable(entry: JournalEntry): boolean {
   if (isEntryOf("rollback-inventory", "done")(entry)) return entry.observed.entries !== undefined;
   if (isEntryOf("rollback-one-voter")(entry)) return entry.observed.leader !== undefined;
   // If the rollback could not copy the data back to file storage, it has restarted the server on Raft.
-  if (isEntryOf("rollback-swap", "refused")(entry)) return refusalIn(entry).restartedOnRaft === true;
+  if (isEntryOf("rollback-swap", "refused")(entry)) return entry.observed.restartedOnRaft === true;
   if (isEntryOf(UNSEAL_STEPS, "done", "found")(entry)) return entry.observed.note === undefined;
   return isEntryOf("rollback-trial", "act")(entry) || isEntryOf(NEEDS_SERVER, "done")(entry);
 }

@@ -12,7 +12,7 @@ import {
 } from "../../cluster/journal.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import type { StepId } from "../../cluster/stepFacts.ts";
-import { phaseOf } from "./deriveState.ts";
+import { deriveState } from "./deriveState.ts";
 import { readSettings, type StoredSettings } from "../storedSettings.ts";
 import { statefulSetsPath } from "../../cluster/paths.ts";
 
@@ -71,7 +71,7 @@ function otherMigration(
     currentEntries(entriesOf(name, history, stored));
   const entries = attemptOf(release);
   const other = { release, holder: (entries.at(-1) ?? last).holder };
-  if (phaseOf(attemptOf(own)).name === "landed") return { ...other, state: "later" };
+  if (deriveState(attemptOf(own)).phase.name === "landed") return { ...other, state: "later" };
   // Until its last step, a rollback may keep the release paused, and the Secret that records that is the namespace's.
   if (!entries.some(isOfMigration) && entries.some(isEntryOf("rollback-flux", "done", "found")))
     return undefined;

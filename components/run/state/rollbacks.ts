@@ -10,7 +10,7 @@ import {
 import type { Facts } from "../../cluster/stepFacts.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { currentRollbackMode } from "./rollbackProgress.ts";
-import { phaseOf } from "./deriveState.ts";
+import { deriveState } from "./deriveState.ts";
 
 export interface Rollback {
   readonly mode: RollbackMode;
@@ -71,7 +71,7 @@ export function countDiscarded({ discarded }: Rollback): number | undefined {
 function mayHaveRunOnRaft(attempt: readonly JournalEntry[], rollback: readonly JournalEntry[]): boolean {
   // A server that has started on Raft while no run watched leaves no journal entry, but it leaves files to move.
   const swap = rollback.findLast(isEntryOf("rollback-swap", "done"));
-  if (phaseOf(attempt).copiesInPod && swap !== undefined) return true;
+  if (deriveState(attempt).copiesInPod && swap !== undefined) return true;
   if (attempt.some(isEntryOf("pause")))
     return attempt.some(isEntryOf(["carry", "set-aside", "flip"], "done", "found"));
   // If the journal does not show that the release was suspended (step pause), either the cutover has not

@@ -9,6 +9,7 @@ import { stageName } from "../../run/state/rollbackProgress.ts";
 import { Refused, type StepContext } from "../../run/step.ts";
 import { keyPlace } from "../../openbao/keys/keySource.ts";
 import type { Concealed } from "../../openbao/keys/concealed.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 /**
  * Copies the key Secret to an immutable backup Secret. With a key file, nothing is copied: its key shares
@@ -86,6 +87,6 @@ export async function keysChangedRefusal(ctx: StepContext): Promise<Refused> {
  * undefined if there is no such backup.
  */
 export async function setAsideKeyBackup(ctx: StepContext): Promise<string | undefined> {
-  const name = (await ctx.journal.done("set-aside"))?.observed.keyCopy;
+  const name = (await resultOf(ctx, "set-aside"))?.observed.keyCopy;
   return typeof name === "string" ? name : undefined;
 }

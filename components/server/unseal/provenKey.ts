@@ -26,6 +26,7 @@ import {
 import { currentLeader } from "../leader.ts";
 import { readServerState } from "../serverState.ts";
 import { isRollbackStep } from "../../cluster/stepIds.ts";
+import { readState, resultOf } from "../../run/state/readState.ts";
 
 /**
  * The maximum size of the encoded keyring and stored keys, in characters. A keyring grows by about 200
@@ -126,9 +127,9 @@ function decodeEntries(text: string): SealedEntries {
 async function proofEntry(ctx: StepContext) {
   const { fromFileStorage, keyProvedBy } = ctx.input.method;
   // The key-proof entry applies to file storage only.
-  if (fromFileStorage) return newestProof(await ctx.journal.entries());
+  if (fromFileStorage) return newestProof(await readState(ctx));
   for (const step of keyProvedBy) {
-    const done = await (step === "snapshot" ? recordedSnapshot(ctx) : ctx.journal.done(step));
+    const done = await (step === "snapshot" ? recordedSnapshot(ctx) : resultOf(ctx, step));
     if (done !== undefined) return done;
   }
   return undefined;
@@ -164,8 +165,8 @@ export async function hasOtherKey(ctx: StepContext): Promise<boolean> {
  */
 export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
   if (ctx.input.unseal !== "secret" || !ctx.input.method.fromFileStorage) return;
-  const journal = await ctx.journal.entries();
-  if (newestProof(journal)?.observed.opener !== "people") return;
+  const migration = await readState(ctx);
+  if (newestProof(migration)?.observed.opener !== "people") return;
   // Without a leader there is an outage, which a Job would prolong. The sealed server rejects a wrong key itself.
   if ((await currentLeader(ctx)) === undefined) return;
   const [{ unsealKey }, { pod0 }] = await Promise.all([ctx.keys(), readServerState(ctx)]);
@@ -221,7 +222,7 @@ export async function provenKey(
   const { keySecret } = ctx.input;
   // In a migration that restores a snapshot, the name of the backup Secret is in the journal entry of step
   // set-aside.
-  const copy = proof.keyCopy ?? (await ctx.journal.done("set-aside"))?.observed.keyCopy;
+  const copy = proof.keyCopy ?? (await resultOf(ctx, "set-aside"))?.observed.keyCopy;
   const restore =
     typeof copy === "string" && ctx.input.keyFile === undefined
       ? [`${SAVE_PRESENT_KEY} Then put the tested key back, from its backup copy:`, putBack(keySecret, copy)]

@@ -1,12 +1,14 @@
 // Names the round that a request to the key holders belongs to. A request gets the number of a planned round only until
 // the key holders have completed that round. The journal's entries do not show that if a step fails afterwards, so an
 // annotation of the journal's ConfigMap records each completed round.
-import { currentEntries, isEntryOf, JOURNAL_NAME, ONE_NODE_END, ROLLBACK_END } from "../../cluster/journal.ts";
+import { JOURNAL_NAME, ONE_NODE_END, ROLLBACK_END } from "../../cluster/journal.ts";
 import { KubeError } from "../../cluster/kubeClient.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
 import type { StepContext } from "../../run/step.ts";
 import { plannedRounds, remainingRounds, restartPurpose, type UnsealRound } from "../../run/unsealRounds.ts";
 import { isFollowerStep, isRollbackStep } from "../../cluster/stepIds.ts";
+import { currentState } from "../../run/state/deriveState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 const ANNOTATION_PREFIX = "openbao-raft-migration/round.";
 const ADDITIONAL = "Additional unseal round";
@@ -36,18 +38,18 @@ export async function roundOfRequest(
   const path = `/api/v1/namespaces/${input.namespace}/configmaps/${JOURNAL_NAME}`;
   const [run, journalMap] = await Promise.all([ctx.journal.run(), kube.find<KubeObject>(path)]);
   const history = run?.entries ?? [];
-  const entries = currentEntries(history);
+  const migration = currentState(history);
   const start = isTestServer ? (testServerUnseals.get(pod) ?? 0) + 1 : undefined;
   // The rounds begin again after a rollback, and with another number of nodes.
-  const rolledBack = history.findLast(isEntryOf([ROLLBACK_END, ONE_NODE_END], "done"))?.time ?? "never";
+  const rolledBack = recordsOf(history).step([ROLLBACK_END, ONE_NODE_END]).result?.time ?? "never";
   const attempt = `replicas ${input.replicas}, rolled back ${rolledBack}`;
-  const round = remainingRounds(input, entries).find(
+  const round = remainingRounds(input, migration).find(
     (one) =>
       isAskedBy(input.step, one) &&
       one.target === (start ?? pod) &&
       journalMap?.metadata?.annotations?.[`${ANNOTATION_PREFIX}${one.id}`] !== attempt,
   );
-  const planned = plannedRounds(input, entries).map(({ id }) => id);
+  const planned = plannedRounds(input, migration).map(({ id }) => id);
   return {
     heading:
       round === undefined

@@ -12,6 +12,7 @@ import { setConfig } from "../../config/commands.ts";
 import { adviseOnTimeout } from "../../run/until.ts";
 import type { Remedy } from "../../config/remedy.ts";
 import { keyPlace } from "../../openbao/keys/keySource.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /** What a server logs every five seconds while its auto-unseal fails. */
 const AUTO_UNSEAL_FAILED = /failed to unseal core|error unsealing core/;
@@ -88,7 +89,7 @@ export async function assertProven(ctx: StepContext, rekeyed?: Remedy): Promise<
 export async function readUnsealMethod(ctx: StepContext): Promise<UnsealMethod> {
   const status = await sealStatusIfUp(ctx.bao(`${ctx.input.release}-0`));
   if (status !== undefined) return unsealMethodOf(ctx.input.unseal, status);
-  return recordedUnsealMethod(ctx.input.unseal, await ctx.journal.entries());
+  return recordedUnsealMethod(ctx.input.unseal, await readState(ctx));
 }
 
 /**

@@ -27,6 +27,7 @@ import { writeBackupFile, observeBackupFile } from "../localBackupFile.ts";
 import { docsPath } from "../../config/commands.ts";
 import { factsWhileDown } from "../../server/stoppedServer.ts";
 import { NOTE } from "../../run/stepEvents.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -58,7 +59,7 @@ export const backupFile: Step<"backup-file", typeof READS, Facts<"backup-file">>
   },
 
   async act(ctx): Promise<Facts<"backup-file">> {
-    const copy = await ctx.journal.done("file-copy");
+    const copy = await resultOf(ctx, "file-copy");
     const { entries, manifest } = copy?.observed ?? {};
     if (manifest === undefined)
       throw new Refused("the journal does not record a backup copy from step file-copy", "F72");

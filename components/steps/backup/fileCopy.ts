@@ -28,6 +28,7 @@ import {
 } from "../../run/step.ts";
 import { fileCopyJob } from "../../jobs/stepJobs.ts";
 import { labelAheadOfValues } from "../../server/activeLabel.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -55,7 +56,7 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
 
   async observe(ctx): Promise<Observation<"file-copy">> {
     const current = await readServerState(ctx);
-    const done = await ctx.journal.done("file-copy");
+    const done = await resultOf(ctx, "file-copy");
     if (done !== undefined) return { state: "done", observed: done.observed };
     if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
     if (current.status0?.storageType !== "file") {

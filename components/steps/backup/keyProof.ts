@@ -22,6 +22,7 @@ import { readServerState } from "../../server/serverState.ts";
 import type { IssuerFiles, OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts.ts";
 import { keyPlace, addRightKey } from "../../openbao/keys/keySource.ts";
 import { factsWhileDown } from "../../server/stoppedServer.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 interface KeyProofFacts extends IssuerFiles, OnNode, ProvenKey, TestedStore {
   largest: number;
@@ -47,7 +48,7 @@ export const keyProof: Step<"key-proof", [], Facts<"key-proof">> = {
     const canTest = current.status0?.storageType === "file" && current.statefulSet.spec?.replicas !== 0;
     const before = canTest ? undefined : await factsWhileDown(ctx, ctx.input.step, current);
     if (before !== undefined) return { state: "done", observed: before };
-    const [ownEntry, isKeyProven] = await Promise.all([ctx.journal.done(ctx.input.step), hasProvenKey(ctx)]);
+    const [ownEntry, isKeyProven] = await Promise.all([resultOf(ctx, ctx.input.step), hasProvenKey(ctx)]);
     if (ownEntry !== undefined && isKeyProven === true) {
       return { state: "done", observed: { note: "this key was proven on this store" } };
     }

@@ -9,6 +9,7 @@ import { loadInventory } from "../../openbao/inventory/inventoryStore.ts";
 import { keepTemplates } from "./reseedTemplates.ts";
 import { verifiedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 type ReseedCheckFacts = { rebuilt: number; discarded: number; uncovered: number };
 
@@ -26,11 +27,11 @@ export const reseedCheck: Step<"reseed-check", typeof READS, Facts<"reseed-check
   reads: READS,
 
   async observe(ctx): Promise<Observation<"reseed-check">> {
-    const done = await ctx.journal.done(ctx.input.step);
+    const done = await resultOf(ctx, ctx.input.step);
     // Until the server is stopped, the check is repeated on every run, because the paths in the config may
     // have changed.
     const { isMigrated, pod0 } = await readServerState(ctx);
-    const isStopped = pod0 === undefined || (await ctx.journal.done("set-aside")) !== undefined;
+    const isStopped = pod0 === undefined || (await resultOf(ctx, "set-aside")) !== undefined;
     if (done !== undefined && (isMigrated || isStopped)) return { state: "done", observed: done.observed };
     if (isMigrated) return { state: "done", observed: { note: "the new store is in use already" } };
     return { state: "todo", observed: {} };

@@ -7,7 +7,7 @@
 // - Key holders would have to unseal a new copy twice, so their trial counts at any age.
 // - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
 // - If this program has the key, a trial counts for an hour.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
 import { sourceStorage } from "../../openbao/config/serverConfig.ts";
 import { Digester } from "../../openbao/inventory/digester.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
@@ -15,6 +15,8 @@ import { newestProof } from "../../openbao/keys/unsealMethod.ts";
 import type { Facts, StepContext } from "../../run/step.ts";
 import { serverConfig } from "../../server/renderedConfig.ts";
 import { readStatefulSet } from "../../server/serverPods.ts";
+import { readState } from "../../run/state/readState.ts";
+import type { StepEntry, StepRecords } from "../../cluster/stepRecords.ts";
 
 const TRIALS = ["trial", "trial-cutover"] as const;
 const SAME = ["store", "mounts", "version"] as const;
@@ -45,9 +47,9 @@ export async function reusableTrial(
   setup: string | undefined,
   needs?: string,
 ): Promise<Facts<"trial"> | undefined> {
-  const entries = await journal.entries();
-  const last = lastTrial(entries);
-  const proof = newestProof(entries);
+  const migration = await readState({ journal });
+  const last = lastTrial(migration);
+  const proof = newestProof(migration);
   if (last === undefined || proof === undefined) return undefined;
   const [tried, now] = [last.observed, proof.observed];
   const isSameStore = SAME.every((fact) => tried[fact] !== undefined && tried[fact] === now[fact]);
@@ -64,8 +66,8 @@ export async function reusableTrial(
     : undefined;
 }
 
-function lastTrial(entries: readonly JournalEntry[]): JournalEntry<(typeof TRIALS)[number]> | undefined {
-  return entries.filter(isEntryOf(TRIALS, "done")).findLast(({ observed }) => observed.reused !== true);
+function lastTrial(migration: StepRecords): StepEntry<(typeof TRIALS)[number]> | undefined {
+  return migration.step(TRIALS).results.findLast(({ observed }) => observed.reused !== true);
 }
 
 function isRecent({ time }: Pick<JournalEntry, "time">): boolean {

@@ -6,7 +6,6 @@
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { digestOf, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { raftPeers } from "../../openbao/openBaoStatus.ts";
 import { backUpTestedKeys } from "../../server/unseal/keyBackup.ts";
 import { assertProven, readUnsealMethod } from "../../server/unseal/unseal.ts";
@@ -23,6 +22,8 @@ import {
 import { isStarted, readServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { keepEarlierBackup } from "../localBackupFile.ts";
+import { resultOf, readAllAttempts, readState } from "../../run/state/readState.ts";
+import type { StepEntry } from "../../cluster/stepRecords.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -67,7 +68,7 @@ export const snapshot: Step<"snapshot", typeof READS, Facts<"snapshot">> = {
     };
     // Once the old server is stopped, this file is no longer needed, and may have been lost with the machine
     // that ran the step. Step final-snapshot or step restore takes a newer snapshot from the stopped store.
-    const isSetAside = (await ctx.journal.done("set-aside")) !== undefined;
+    const isSetAside = (await resultOf(ctx, "set-aside")) !== undefined;
     const stopped = finalSnapshot && (isSetAside || !isStarted(current));
     if (done !== undefined && (current.isMigrated || stopped || (await hasUsableFile()))) {
       return { state: "done", observed: done.observed };
@@ -131,14 +132,14 @@ export const snapshot: Step<"snapshot", typeof READS, Facts<"snapshot">> = {
  * Returns true if `file` has the path and the digest that the journal records. Otherwise the step has to run
  * again, because step restore uses the snapshot that the journal records.
  */
-async function matchesJournal(done: JournalEntry<"snapshot"> | undefined, file: string): Promise<boolean> {
+async function matchesJournal(done: StepEntry<"snapshot"> | undefined, file: string): Promise<boolean> {
   if (done?.observed.file !== file || !existsSync(file)) return false;
   return (await digestOf(file)) === done.observed.sha256;
 }
 
 /** Returns true if this snapshot is the backup of a migration that was rolled back. It lacks the writes since then. */
 async function isFromEarlierAttempt(ctx: StepContext, sha256: string): Promise<boolean> {
-  const history = ((await ctx.journal.run())?.entries ?? []).filter(isEntryOf("snapshot", "done"));
+  const history = (await readAllAttempts(ctx)).step("snapshot").results;
   // Only a snapshot that this step has taken itself has the facts of its node.
   return history.some(({ observed }) => observed.sha256 === sha256 && observed.peers !== undefined);
 }
@@ -150,8 +151,7 @@ async function isFromEarlierAttempt(ctx: StepContext, sha256: string): Promise<b
  * ahead of it (F60).
  */
 async function isFromEarlierRun(ctx: StepContext, file: string, sha256: string): Promise<boolean> {
-  const acts = (await ctx.journal.entries())
-    .filter(isEntryOf("snapshot", "act"))
+  const acts = (await readState(ctx)).step("snapshot").starts
     .filter(({ observed }) => observed.from !== "file");
   if (acts.some((one) => one.observed.sha256 === sha256)) return true;
   const last = acts.at(-1);

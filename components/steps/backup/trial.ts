@@ -50,6 +50,7 @@ import { storeFacts } from "../../run/storeFacts.ts";
 import { planConfigTrial, type ConfigTrial } from "../../server/configTrial.ts";
 import { renderedText, rendersRaft } from "../../server/renderedConfig.ts";
 import type { RaftConfigFields } from "../../run/stepInput.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, TrialTimes {
   entries: number;
@@ -105,13 +106,13 @@ export const trial: Step<"trial", typeof READS, Facts<"trial">> = {
   reads: READS,
 
   async observe(ctx): Promise<Observation<"trial">> {
-    const done = await ctx.journal.done(ctx.input.step);
+    const done = await resultOf(ctx, ctx.input.step);
     if (done !== undefined) {
       await nameRecordedChanges(ctx, done.observed);
       return { state: "done", observed: done.observed };
     }
     const { isMigrated, pod0 } = await readServerState(ctx);
-    if (isMigrated || (await ctx.journal.done("carry")) !== undefined)
+    if (isMigrated || (await resultOf(ctx, "carry")) !== undefined)
       return { state: "done", observed: { note: "the data is on Raft already" } };
     return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
   },
@@ -215,14 +216,14 @@ async function tryWhileRunning(ctx: Context, server: ServerNeeds): Promise<Facts
 /** Returns undefined if the Helm values for Raft are applied already. Step stop judges what the chart has rendered. */
 async function expectedRaftConfig(ctx: StepContext<RaftConfigFields>): Promise<ConfigTrial | undefined> {
   const { kube, input, journal } = ctx;
-  const [isApplied, rendered, release, entries] = await Promise.all([
+  const [isApplied, rendered, release, migration] = await Promise.all([
     rendersRaft(ctx),
     renderedText(ctx),
     readRelease(kube, input),
-    journal.entries(),
+    readState({ journal }),
   ]);
   if (isApplied) return undefined;
-  return planConfigTrial(ctx, await expectedRendering(kube, input, release, storeFacts(entries), rendered));
+  return planConfigTrial(ctx, await expectedRendering(kube, input, release, storeFacts(migration), rendered));
 }
 
 /**

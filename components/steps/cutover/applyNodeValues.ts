@@ -20,6 +20,7 @@ import { proveSuccessors } from "../../server/successor/prove.ts";
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard.ts";
 import { askForRaftValues } from "./awaitRaftValues.ts";
 import { rollback } from "../../config/commands.ts";
+import { readState, resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -35,13 +36,13 @@ export const applyNodeValues: Step<"raft-values", typeof READS, Facts<"raft-valu
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"raft-values">> {
-    if (areValuesAhead(ctx.input.method, await ctx.journal.entries())) return { state: "todo", observed: {} };
-    return { state: "done", observed: (await ctx.journal.done("raft-values"))?.observed ?? {} };
+    if (areValuesAhead(ctx.input.method, await readState(ctx))) return { state: "todo", observed: {} };
+    return { state: "done", observed: (await resultOf(ctx, "raft-values"))?.observed ?? {} };
   },
 
   async act(ctx): Promise<Facts<"raft-values">> {
     const delivery = deliveryOf(ctx.input);
-    const { unfitPod } = (await ctx.journal.done("prepare-node"))?.observed ?? {};
+    const { unfitPod } = (await resultOf(ctx, "prepare-node"))?.observed ?? {};
     const current = await readServerState(ctx);
     // Kubernetes may replace such a pod as soon as the values are applied.
     if (unfitPod !== undefined) {

@@ -20,6 +20,7 @@ import { askForRaftValues } from "./awaitRaftValues.ts";
 import { replicaValues } from "../../chart/modes.ts";
 import type { RaftConfigFields } from "../../run/stepInput.ts";
 import { mayReplacePods } from "../../cluster/updateStrategy.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /**
  * Has the Helm values for Raft applied, with the settings that the store needs now.
@@ -35,7 +36,7 @@ export async function applyRaftValues(
   const isRendered = await rendersRaft(ctx);
   if (isRendered && current.valuesSelectRaft && isGoingDown(ctx, current)) return pauseIfLeftResumed(ctx);
   await recordOldObjects(ctx);
-  const store = { ...storeFacts(await journal.entries()), isBeforeCopy: true };
+  const store = { ...storeFacts(await readState({ journal })), isBeforeCopy: true };
   const layer = raftLayer(await raftTarget(kube, input, current.release, store), input.delivery);
   // Set the replicas explicitly. The chart's default is 3, which would start two empty nodes at once (H5).
   const values = mergedChanges(layer, replicaValues(1));

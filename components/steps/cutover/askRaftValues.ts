@@ -16,6 +16,7 @@ import { askForRaftValues, describeMissingValues } from "./awaitRaftValues.ts";
 import { withdrawAfter } from "./withdrawRaftValues.ts";
 import { VALUES } from "../../chart/values.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -32,9 +33,9 @@ export const askRaftValues: Step<"ask-raft-values", typeof READS> = {
 
   async observe(ctx): Promise<Observation<"ask-raft-values">> {
     const current = await readServerState(ctx);
-    const done = await ctx.journal.done("ask-raft-values");
+    const done = await resultOf(ctx, "ask-raft-values");
     const isPastCarry =
-      current.isMigrated || (await ctx.journal.done("carry")) !== undefined || (await hasResumed(ctx));
+      current.isMigrated || (await resultOf(ctx, "carry")) !== undefined || (await hasResumed(ctx));
     if (current.valuesSelectRaft && (isPastCarry || done !== undefined))
       return { state: "done", observed: done?.observed ?? { rendered: "raft" } };
     if (!isPaused(current.release)) {

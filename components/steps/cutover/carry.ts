@@ -6,7 +6,6 @@
 // of memory, it runs once more and uses the node's disk.
 import { COPY_CONTAINER, copyStateOf, copyStatusOf } from "../../cluster/copyContainer.ts";
 import { isMap } from "../../cluster/fields.ts";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { remedyOf, withRemedy } from "../../config/remedy.ts";
 import { logDamage } from "../../jobs/fileDamage.ts";
 import type { UnsealKey } from "../../openbao/keys/keySecret.ts";
@@ -32,6 +31,7 @@ import { isStarted, readServerState, stopServerRemedy, type ServerState } from "
 import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigrateJob.ts";
 import { kubectl, rollback } from "../../config/commands.ts";
 import { stopServer } from "../../server/podControl.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -69,7 +69,7 @@ export const carry: Step<"carry", typeof READS, Facts<"carry">> = {
 
   async observe(ctx): Promise<Observation<"carry">> {
     const current = await readServerState(ctx);
-    const carried = (await ctx.journal.done("carry"))?.observed;
+    const carried = (await resultOf(ctx, "carry"))?.observed;
     if (carried === undefined && hasCopyToWatch(current)) return { state: "todo", observed: {} };
     if (current.isMigrated)
       return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
@@ -129,9 +129,9 @@ function hasCopyToWatch(current: ServerState): boolean {
 async function hasFailedInPod(ctx: StepContext, { pod0 }: ServerState): Promise<boolean> {
   const state = copyStateOf(pod0);
   if (state === "done" || copyStatusOf(pod0)?.state?.running !== undefined) return false;
-  const entries = await ctx.journal.entries();
-  if (state === "failed") return entries.findLast(isEntryOf("stop", "act"))?.holder !== ctx.lease.holder;
-  return state === "running" && entries.some(isEntryOf("carry", "failed"));
+  const migration = await readState(ctx);
+  if (state === "failed") return migration.step("stop").starts.at(-1)?.holder !== ctx.lease.holder;
+  return state === "running" && migration.step("carry").failures.length > 0;
 }
 
 /**

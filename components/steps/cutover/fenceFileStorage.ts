@@ -4,11 +4,11 @@
 // only a rollback removes the fence file. Step carry or step set-aside has normally written it before the
 // first start on Raft. This step confirms that, and writes the file if an earlier version of this program did
 // the migration.
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step.ts";
 import { setGuard } from "../../server/volumeGuard.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -21,9 +21,9 @@ export const fenceFileStorage: Step<"fence-file-storage", [], Facts<"fence-file-
   reads: [],
 
   async observe(ctx): Promise<Observation<"fence-file-storage">> {
-    const done = await ctx.journal.done("fence-file-storage");
+    const done = await resultOf(ctx, "fence-file-storage");
     if (done !== undefined) return { state: "done", observed: done.observed };
-    const { setAsideFrom } = rollbackState(await ctx.journal.entries());
+    const { setAsideFrom } = (await readState(ctx)).oldStore;
     if (!ctx.input.method.fromFileStorage && setAsideFrom === "raft")
       return { state: "done", observed: { note: "the source had no file storage" } };
     const { isMigrated, pod0 } = await readServerState(ctx);

@@ -5,7 +5,6 @@
 // acknowledged write (F23).
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import type { JournalEntry } from "../../cluster/journal.ts";
 import { loopbackConfig } from "../../openbao/config/loopbackConfig.ts";
 import { auditDevices } from "../../openbao/config/serverConfig.ts";
 import { removePartials, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer.ts";
@@ -32,6 +31,8 @@ import {
 } from "../../server/snapshotFile.ts";
 import { finalSnapshotJob } from "../../jobs/stepJobs.ts";
 import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState.ts";
+import { resultOf } from "../../run/state/readState.ts";
+import type { StepEntry } from "../../cluster/stepRecords.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -50,8 +51,8 @@ export const finalSnapshot: Step<"final-snapshot", typeof READS, Facts<"final-sn
     const current = await readServerState(ctx);
     if (current.isMigrated)
       return { state: "done", observed: { note: "the data is in its new place already" } };
-    const done = await ctx.journal.done("final-snapshot");
-    const isSetAside = (await ctx.journal.done("set-aside")) !== undefined;
+    const done = await resultOf(ctx, "final-snapshot");
+    const isSetAside = (await resultOf(ctx, "set-aside")) !== undefined;
     // Once the old Raft store has been moved to another folder of the volume, this step is not repeated. If
     // the snapshot file is not on this machine, step restore takes the snapshot again.
     if (done !== undefined && (isSetAside || !(await needsFinalSnapshot(ctx, current))))
@@ -72,7 +73,7 @@ export const finalSnapshot: Step<"final-snapshot", typeof READS, Facts<"final-sn
  * the last case, because every scaling increments it.
  */
 export async function needsFinalSnapshot(ctx: StepContext, { statefulSet }: ServerState): Promise<boolean> {
-  const taken = await ctx.journal.done("final-snapshot");
+  const taken = await resultOf(ctx, "final-snapshot");
   return (
     taken === undefined ||
     taken.observed.generation !== statefulSet.metadata?.generation ||
@@ -80,7 +81,7 @@ export async function needsFinalSnapshot(ctx: StepContext, { statefulSet }: Serv
   );
 }
 
-function isOnThisMachine({ observed }: JournalEntry<"final-snapshot">): boolean {
+function isOnThisMachine({ observed }: StepEntry<"final-snapshot">): boolean {
   return existsSync(String(observed.file));
 }
 

@@ -18,6 +18,7 @@ import { rendersRaft } from "../../server/renderedConfig.ts";
 import { readStatefulSet } from "../../server/serverPods.ts";
 import { scale } from "../../server/podControl.ts";
 import { replicaValues } from "../../chart/modes.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -59,7 +60,7 @@ export const flip: Step<"flip", typeof READS> = {
     // A migration from file storage does not rely on the journal here: `act` reruns the Job that copies the
     // data to Raft, and that Job inspects the volume.
     const { fromFileStorage, readyBy } = ctx.input.method;
-    if (!fromFileStorage && !current.isMigrated && (await ctx.journal.done(readyBy)) === undefined) {
+    if (!fromFileStorage && !current.isMigrated && (await resultOf(ctx, readyBy)) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -110,7 +111,7 @@ function hasCopiedInPod({ statefulSet: { spec } }: ServerState): boolean {
  */
 async function needsNewVerification(ctx: StepContext, current: ServerState): Promise<boolean> {
   if (!ctx.input.method.fromFileStorage || current.isMigrated) return false;
-  if ((await ctx.journal.done("carry")) === undefined) return true;
+  if ((await resultOf(ctx, "carry")) === undefined) return true;
   return !(await rendersRaft(ctx)) && (await mayHaveServed(ctx, current));
 }
 

@@ -4,7 +4,6 @@
 // After: on the configured branch, that file contains the same keys. Only migration method reseed, which creates new
 // keys, writes the file. It also pushes the branch if the config asks for that, because a CI runner's clone
 // may be deleted after the run.
-import { isEntryOf } from "../../cluster/journal.ts";
 import { findKeySecret, readKeySecret, type KeySecretContent } from "../../openbao/keys/keySecret.ts";
 import { keyFingerprint } from "../../openbao/keys/proveKey.ts";
 import { git, isPushed, pushBranch, fetchMissingBranch } from "../../checkout/git.ts";
@@ -19,6 +18,7 @@ import { recheckStep } from "../../server/emptyStore.ts";
 import { reseedBackupName } from "../../server/unseal/keyBackup.ts";
 import { convertLandRefusal } from "../land/landRefused.ts";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step.ts";
+import { readState } from "../../run/state/readState.ts";
 
 interface GitKeysFacts {
   copy: string;
@@ -176,7 +176,7 @@ async function isWritten(
  * fingerprint, and `outdated` for earlier keys.
  */
 async function notedDigests(ctx: StepContext, liveFingerprint: string) {
-  const entries = (await ctx.journal.entries()).filter(isEntryOf(STEPS));
+  const entries = (await readState(ctx)).step(STEPS).all;
   const digests = (current: boolean) =>
     new Set(
       entries

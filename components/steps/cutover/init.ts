@@ -30,6 +30,7 @@ import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey.ts";
 import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -43,7 +44,7 @@ export const init: Step<"init"> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"init">> {
-    const done = await ctx.journal.done("init");
+    const done = await resultOf(ctx, "init");
     if (done !== undefined && (await readServerState(ctx)).isMigrated)
       return { state: "done", observed: done.observed };
     const store = await observeEmptyStore(ctx);

@@ -9,7 +9,6 @@ import { deliveryOf } from "../../release/deliveryOf.ts";
 import { refuseObstacle } from "../../release/applyRelease.ts";
 import { isPastStop } from "../../server/stoppedServer.ts";
 import { allPaused, pauseAll, waitUntilIdle } from "../../release/pause/pausing.ts";
-import { ALREADY_MIGRATED } from "../../run/state/rollbackProgress.ts";
 import type { Step, Observation } from "../../run/step.ts";
 import { hasValuesRecord } from "../../release/values/originalValues.ts";
 import { readServerState } from "../../server/serverState.ts";
@@ -19,6 +18,7 @@ import { wantsRaft } from "../../release/release.ts";
 import { labelAheadOfValues } from "../../server/activeLabel.ts";
 import { refuseLosingEdits } from "../editGuard.ts";
 import { refuseUnknownStrategy } from "./knownStrategy.ts";
+import { ALREADY_MIGRATED } from "../../run/rollbackRefusals.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {

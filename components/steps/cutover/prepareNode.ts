@@ -2,7 +2,6 @@
 // Before: openbao-0 is the only Raft node, and is active. The release is paused, and has its own Helm values.
 // After: OpenBao has accepted the new config in a test pod. The node's id is on its volume, unless it
 // follows from the pod's name. The pod has the label of the active server. The server has kept running.
-import { isEntryOf } from "../../cluster/journal.ts";
 import { restartsWithConfig } from "../../cluster/restartMarkers.ts";
 import { unreachableClusterAddress } from "../../openbao/config/clusterAddress.ts";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
@@ -27,6 +26,7 @@ import { renderedText, serverConfig } from "../../server/renderedConfig.ts";
 import { hasNodeId, readServerState, type ServerState } from "../../server/serverState.ts";
 import { storeFolderEnv } from "../../server/storeFolder.ts";
 import { runConfigTrial } from "../../server/testServer.ts";
+import { readState, resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -49,25 +49,25 @@ export const prepareNode: Step<"prepare-node", typeof READS, Facts<"prepare-node
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"prepare-node">> {
-    const entries = await ctx.journal.entries();
+    const migration = await readState(ctx);
     // Once the values may have been applied, the ConfigMap no longer shows what the node has started with.
-    if (areValuesAhead(ctx.input.method, entries) && !entries.some(isEntryOf("raft-values", "act")))
+    if (areValuesAhead(ctx.input.method, migration) && !migration.step("raft-values").hasStarted)
       return { state: "todo", observed: {} };
-    return { state: "done", observed: (await ctx.journal.done("prepare-node"))?.observed ?? {} };
+    return { state: "done", observed: (await resultOf(ctx, "prepare-node"))?.observed ?? {} };
   },
 
   async act(ctx): Promise<Facts<"prepare-node">> {
     const { kube, input, journal } = ctx;
-    const [current, rendered, config, peers, entries] = await Promise.all([
+    const [current, rendered, config, peers, migration] = await Promise.all([
       readServerState(ctx),
       renderedText(ctx),
       serverConfig(ctx),
       checkFirstPeer(ctx),
-      journal.entries(),
+      readState({ journal }),
     ]);
     const { release, statefulSet, pod0 } = current;
     if (!hasValuesRecord(release)) await deliveryOf(input).pause(ctx, release);
-    const store = { ...storeFacts(entries), keepsStore: true };
+    const store = { ...storeFacts(migration), keepsStore: true };
     const expected = await expectedRendering(kube, input, release, store, rendered);
     await runConfigTrial(ctx, await planConfigTrial(ctx, expected));
     const { nodeId } = peerOf(peers, `${input.release}-0`)!;

@@ -5,6 +5,7 @@ import type { StepContext } from "../../run/step.ts";
 import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob.ts";
 import type { ServerState } from "../../server/serverState.ts";
 import { stopServer } from "../../server/podControl.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 /**
  * Returns true if a server may have run on the file storage since step carry copied it to Raft. Call this
@@ -15,7 +16,7 @@ export async function mayHaveServed(ctx: StepContext, current: ServerState): Pro
   const { metadata, spec } = current.statefulSet;
   if (current.pod0 !== undefined || (spec?.replicas ?? 0) > 0) return true;
   // Every scaling increments the StatefulSet's generation, so scaling up and down again is detected too.
-  const carried = (await ctx.journal.done("carry"))?.observed.generation;
+  const carried = (await resultOf(ctx, "carry"))?.observed.generation;
   return carried !== metadata?.generation;
 }
 

@@ -3,7 +3,6 @@
 // Before: the new store is initialised, unsealed and active, and its keys are in the key Secret.
 // After: each Job that the config names has completed once on the new store, in the order of the config.
 import type { V1Job, V1Pod } from "@kubernetes/client-node";
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
 import { RESEED_JOB_PREFIX } from "../../jobs/leftJobs.ts";
 import { hasEnded, removeJob, removeOwnJob, waitForJobEnd, hasCondition } from "../../jobs/nodeJob.ts";
@@ -24,6 +23,7 @@ import { waitForSealStatus } from "../../server/serverWaits.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { OUR_LABELS } from "../../cluster/fieldOwners.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -54,7 +54,7 @@ export const reseedJobs: Step<"reseed-jobs", typeof READS> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"reseed-jobs">> {
-    const done = await ctx.journal.done("reseed-jobs");
+    const done = await resultOf(ctx, "reseed-jobs");
     const pending = await pendingJobs(ctx);
     if (done !== undefined && pending.length === 0) return { state: "done", observed: done.observed };
     const { isMigrated, status0 } = await readServerState(ctx);
@@ -83,7 +83,7 @@ export const reseedJobs: Step<"reseed-jobs", typeof READS> = {
  * have changed what it created.
  */
 async function pendingJobs(ctx: StepContext<"reseed">): Promise<(readonly [at: number, job: ReseedJob])[]> {
-  const done = (await ctx.journal.entries()).filter(isEntryOf("reseed-jobs", "done"));
+  const done = (await readState(ctx)).step("reseed-jobs").results;
   const ran = done.flatMap(({ observed: { jobs } }) => (typeof jobs === "object" ? jobs : []));
   return [...(ctx.input.reseed?.jobs ?? []).entries()].filter(([, { name }]) => !ran.includes(name));
 }

@@ -6,7 +6,6 @@
 // The key Secret was only read. The temporary keys existed only in the memory of the step's process, and are
 // no longer valid (H1).
 import { existsSync } from "node:fs";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { CLAIM_NAME, updateClaim, readClaim, type InitClaim } from "../../openbao/initClaim.ts";
 import { initOnce } from "../../openbao/initOnce.ts";
 import { findKeySecret, resourceVersionOf } from "../../openbao/keys/keySecret.ts";
@@ -38,6 +37,7 @@ import type { Credential } from "../../openbao/keys/concealed.ts";
 import { throwIfStopped } from "../../access/underLease.ts";
 import { stopServer } from "../../server/podControl.ts";
 import { configMapName } from "../../chart/objects.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -63,7 +63,7 @@ export const restore: Step<"restore", typeof READS> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"restore">> {
-    const done = await ctx.journal.done("restore");
+    const done = await resultOf(ctx, "restore");
     if (done !== undefined && (await readServerState(ctx)).isMigrated)
       return { state: "done", observed: done.observed };
     const store = await observeEmptyStore(ctx);
@@ -138,7 +138,7 @@ export const restore: Step<"restore", typeof READS> = {
  */
 async function snapshotToRestore(ctx: StepContext): Promise<{ file: string; sha256: string }> {
   const step = ctx.input.method.finalSnapshot ? "final-snapshot" : "snapshot";
-  const { file, sha256 } = (await ctx.journal.done(step))?.observed ?? {};
+  const { file, sha256 } = (await resultOf(ctx, step))?.observed ?? {};
   if (typeof file !== "string" || typeof sha256 !== "string")
     throw new Refused(`the journal does not record a snapshot from step ${step}`, "F72");
   return { file, sha256 };
@@ -151,7 +151,7 @@ async function snapshotToRestore(ctx: StepContext): Promise<{ file: string; sha2
  * @throws Refused (F85)
  */
 async function refuseOtherSnapshot(ctx: StepContext, noted: { file: string; sha256: string }): Promise<void> {
-  const acts = (await ctx.journal.entries()).filter(isEntryOf("restore", "act"));
+  const acts = (await readState(ctx)).step("restore").starts;
   const sent = acts.findLast(({ observed }) => observed.sending !== undefined);
   const { sending, sha256 } = sent?.observed ?? {};
   if (sent === undefined || sha256 === noted.sha256) return;

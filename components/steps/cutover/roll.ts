@@ -4,13 +4,13 @@
 // empty store. Kubernetes would not do this by itself: updateStrategy OnDelete does not replace an old pod,
 // and a changed ConfigMap does not restart it (I4, I40).
 import { hasCopyContainer, revisionOf, withoutCopyContainer } from "../../cluster/copyContainer.ts";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { repeatMigrateJob } from "./repeatMigrateJob.ts";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step.ts";
 import { waitForSealStatus, waitForPod } from "../../server/serverWaits.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { endBackOff, replacePod, scale } from "../../server/podControl.ts";
+import { readState, resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -34,7 +34,7 @@ export const roll: Step<"roll", typeof READS> = {
     // not restart the only server. The journal says "found" if the process of step stop has replaced the pod.
     const hasRolled =
       hasCopyContainer(current.pod0) ||
-      (await ctx.journal.entries()).some(isEntryOf("roll", "done", "found"));
+      (await readState(ctx)).step("roll").hasPassed;
     if (current.isMigrated && (hasRolled || !isPodOutdated(current)))
       return { state: "done", observed: { revision: revisionOf(current.pod0) } };
     // Followers exist only after this step is done. Stopping them in order to start openbao-0 would lose the
@@ -84,8 +84,8 @@ export const roll: Step<"roll", typeof READS> = {
  * again.
  */
 async function isLeftStopped(ctx: StepContext, { statefulSet }: ServerState): Promise<boolean> {
-  if ((statefulSet.spec?.replicas ?? 0) > 0 || (await ctx.journal.done("roll")) !== undefined) return false;
-  return (await ctx.journal.done(ctx.input.method.readyBy)) !== undefined;
+  if ((statefulSet.spec?.replicas ?? 0) > 0 || (await resultOf(ctx, "roll")) !== undefined) return false;
+  return (await resultOf(ctx, ctx.input.method.readyBy)) !== undefined;
 }
 
 /**
@@ -94,7 +94,7 @@ async function isLeftStopped(ctx: StepContext, { statefulSet }: ServerState): Pr
  */
 async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerState): Promise<boolean> {
   if ((statefulSet.spec?.replicas ?? 0) > 0 || !ctx.input.method.startsEmpty) return false;
-  return (await ctx.journal.done("roll")) !== undefined;
+  return (await resultOf(ctx, "roll")) !== undefined;
 }
 
 /**
@@ -112,7 +112,7 @@ async function start(ctx: StepContext<"trial">): Promise<void> {
  */
 async function mayBeEmpty(ctx: StepContext): Promise<boolean> {
   const { startsEmpty, readyBy } = ctx.input.method;
-  return startsEmpty && (await ctx.journal.done(readyBy)) !== undefined;
+  return startsEmpty && (await resultOf(ctx, readyBy)) !== undefined;
 }
 
 /**

@@ -20,6 +20,7 @@ import { carryJob, fitsMemory } from "../../jobs/stepJobs.ts";
 import { AGAIN_ON_DISK } from "../../server/outOfMemory.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { removeCopyContainer } from "../../server/copyInPod.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 /**
  * The Job's exit code if the mount tables differ from the tables that were repaired earlier, in the trial
@@ -137,13 +138,13 @@ export async function runMigrateJob(ctx: StepContext<"trial">): Promise<JobResul
 
 /** Builds the Job that copies the file storage to Raft, from the results of the earlier steps. */
 export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Promise<NodeJob> {
-  const [entries, node] = await Promise.all([ctx.journal.entries(), nodeAtStop(ctx)]);
+  const [migration, node] = await Promise.all([readState(ctx), nodeAtStop(ctx)]);
   const [copied, tried] = await Promise.all([
-    ctx.journal.done("file-copy"),
-    ctx.journal.done("trial-cutover"),
+    resultOf(ctx, "file-copy"),
+    resultOf(ctx, "trial-cutover"),
   ]);
   return carryJob(ctx.input, {
-    files: migrateConfigs(ctx.input.release, maxEntryBytes(largestFile(entries))),
+    files: migrateConfigs(ctx.input.release, maxEntryBytes(largestFile(migration))),
     // If the trial migration had to repair the mount tables, the Job copies the repaired tables instead of
     // the tables in the file storage.
     env: Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {},

@@ -14,6 +14,7 @@ import { nodeAtStop } from "../../server/serverPods.ts";
 import { oldRaftAsideJob } from "../../jobs/stepJobs.ts";
 import { isStarted, readServerState, stopServerRemedy } from "../../server/serverState.ts";
 import { needsFinalSnapshot, snapshotAgain } from "./finalSnapshot.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -33,7 +34,7 @@ export const setAside: Step<"set-aside", typeof READS, Facts<"set-aside">> = {
 
   async observe(ctx): Promise<Observation<"set-aside">> {
     const current = await readServerState(ctx);
-    const done = await ctx.journal.done("set-aside");
+    const done = await resultOf(ctx, "set-aside");
     if (done !== undefined) return { state: "done", observed: done.observed };
     if (current.isMigrated)
       return { state: "done", observed: { note: "the data is in its new place already" } };
@@ -42,7 +43,7 @@ export const setAside: Step<"set-aside", typeof READS, Facts<"set-aside">> = {
       const why = `${ctx.input.release}-0 is running, so its store is in use${fromSource ? ". What clients have written will be migrated, too" : ""}`;
       return { state: "refuse", hazard: "F22", why, remedy: stopServerRemedy(ctx) };
     }
-    if (fromSource && (await ctx.journal.done("final-snapshot")) === undefined)
+    if (fromSource && (await resultOf(ctx, "final-snapshot")) === undefined)
       return {
         state: "refuse",
         hazard: "F72",

@@ -50,6 +50,7 @@ import { replacePod, stopAllServers, stopPods } from "../../server/podControl.ts
 import type { NextPodFields, RaftConfigFields } from "../../run/stepInput.ts";
 import { mayReplacePods } from "../../cluster/updateStrategy.ts";
 import { refuseUnknownStrategy } from "./knownStrategy.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -89,8 +90,8 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
     // always selected Raft. So the journal decides, by whether the data was copied (step carry) or the old
     // store was moved away (step set-aside).
     const isPastStop = fromFileStorage
-      ? current.valuesSelectRaft && (await ctx.journal.done("carry")) !== undefined
-      : (await ctx.journal.done("set-aside")) !== undefined;
+      ? current.valuesSelectRaft && (await resultOf(ctx, "carry")) !== undefined
+      : (await resultOf(ctx, "set-aside")) !== undefined;
     if (current.isMigrated || isPastStop)
       return { state: "done", observed: { note: "the data is on Raft already" } };
     if (isRestartingWithCopy(current)) return { state: "done", observed: { copiesInPod: true } };
@@ -293,7 +294,7 @@ async function repeatPreStopSteps(ctx: StepContext): Promise<void> {
   // too.
   let isStale = false;
   for (const record of preStopSteps(ctx.input.method)) {
-    const done = await ctx.journal.done(record.id);
+    const done = await resultOf(ctx, record.id);
     if (done === undefined) continue;
     isStale ||= done.holder !== ctx.lease.holder;
     if (!isStale) continue;

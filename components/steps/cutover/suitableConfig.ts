@@ -5,13 +5,14 @@ import { DEFAULT_MAX_ENTRY_BYTES, entryBytes } from "../../run/entrySize.ts";
 import { Refused, type StepContext } from "../../run/step.ts";
 import { storeFacts } from "../../run/storeFacts.ts";
 import { serverConfig } from "../../server/renderedConfig.ts";
+import { readState } from "../../run/state/readState.ts";
 
 const NEXT_RUN = "The next run of this stage puts that setting into the Helm values.";
 
 /** @throws Refused if the rendered config lacks a setting that the store needs (I13, F118) */
 export async function refuseUnsuitableConfig(ctx: StepContext<"keepCache">): Promise<void> {
-  const [config, journal] = await Promise.all([serverConfig(ctx), ctx.journal.entries()]);
-  const { largestFile = 0, risksTransitKeys = false } = storeFacts(journal);
+  const [config, migration] = await Promise.all([serverConfig(ctx), readState(ctx)]);
+  const { largestFile = 0, risksTransitKeys = false } = storeFacts(migration);
   const { maxEntrySize = DEFAULT_MAX_ENTRY_BYTES } = deployedOptions(config);
   if (entryBytes(largestFile) > maxEntrySize)
     throw new Refused(

@@ -11,6 +11,7 @@ import { tokenProblem } from "../../openbao/keys/tokenProblem.ts";
 import { writingIssuers } from "../issuer/writeIssuers.ts";
 import { checkFirstPeer } from "../../server/firstPeer.ts";
 import { waitForServices } from "../../server/endpoints.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -43,7 +44,7 @@ export const unseal: Step<"unseal-0"> = {
         why: `${ctx.input.release}-0: storage "${current.status0.storageType}", initialized ${current.status0.initialized}; expected an initialised Raft store`,
       };
     }
-    const done = await ctx.journal.done("unseal-0");
+    const done = await resultOf(ctx, "unseal-0");
     if (done !== undefined && !current.status0.sealed) return { state: "done", observed: done.observed };
     return {
       state: "todo",
@@ -65,7 +66,7 @@ export const unseal: Step<"unseal-0"> = {
     const [status, peerFacts, inventoried, notRouted] = await Promise.all([
       waitForSealStatus(ctx, pod),
       checkPeerIfPossible(ctx),
-      ctx.journal.done("inventory-cutover"),
+      resultOf(ctx, "inventory-cutover"),
       waitForServices(ctx, "raft"),
     ]);
     // A migration that starts empty instead of copying the data (reseed) initialises a new cluster, so its

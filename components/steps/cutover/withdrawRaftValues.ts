@@ -1,6 +1,5 @@
 // Takes the Helm values for Raft back if the cutover ends before it has stopped the old server. With those values and
 // without its data on Raft, that server would stay down after its next restart.
-import { isEntryOf } from "../../cluster/journal.ts";
 import { LeaseHeld } from "../../cluster/lease.ts";
 import { own } from "../../config/commands.ts";
 import { remedyOf, withRemedy, type RemedyPart } from "../../config/remedy.ts";
@@ -18,6 +17,7 @@ import { convergeRelease } from "../convergeRelease.ts";
 import { isGoingDown } from "./applyRaftValues.ts";
 import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import { askForPins } from "../../release/fileStorage/askForPins.ts";
+import { readState } from "../../run/state/readState.ts";
 
 const REVERT_VALUES =
   "Your deployment tool still has the Helm values for Raft. Revert them there, and apply them again when the next run asks for them. With Argo CD, sync by hand, because the automatic sync is off.";
@@ -52,10 +52,10 @@ export async function withdrawAfter(ctx: StepContext, error: Error): Promise<voi
  */
 export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
   if (!ctx.input.method.fromFileStorage) return false;
-  const [now, entries] = await Promise.all([readServerState(ctx), ctx.journal.entries()]);
+  const [now, migration] = await Promise.all([readServerState(ctx), readState(ctx)]);
   const { release, statefulSet, pod0, status0 } = now;
   const isStopped =
-    entries.some(isEntryOf("stop", "done", "found")) ||
+    migration.step("stop").hasPassed ||
     statefulSet.spec?.replicas === 0 ||
     pod0?.metadata?.deletionTimestamp !== undefined;
   if (isStopped || isGoingDown(ctx, now) || !(isPaused(release) || isLeftResumed(release))) return false;
@@ -66,7 +66,7 @@ export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
       : ["file", "pebbledb"].includes(status0.storageType);
   // An earlier withdrawal may have left the defaults of a chart that has changed during the pause.
   const hasFault = async (): Promise<boolean> =>
-    entries.some(isEntryOf(["stop", "ask-raft-values"], "act")) &&
+    migration.step(["stop", "ask-raft-values"]).hasStarted &&
     (await readLiveServer(ctx.kube, ctx.input)).storage !== "file";
   return hasOldPod && (now.valuesSelectRaft || (await rendersRaft(ctx)) || (await hasFault()));
 }

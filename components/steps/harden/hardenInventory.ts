@@ -6,6 +6,7 @@ import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS
 import { readServerState, podNames } from "../../server/serverState.ts";
 import { takeInventoryFromLeader } from "../inventorySteps.ts";
 import { repeatStep } from "../runStep.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -26,9 +27,9 @@ export const hardenInventory: Step<"inventory-harden", typeof READS> = {
   reads: READS,
 
   async observe(ctx): Promise<Observation<"inventory-harden">> {
-    const done = await ctx.journal.done(ID);
+    const done = await resultOf(ctx, ID);
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if ((await ctx.journal.done("resume")) !== undefined) return { state: "todo", observed: {} };
+    if ((await resultOf(ctx, "resume")) !== undefined) return { state: "todo", observed: {} };
     const why = "stage land is not done, and must come before harden";
     return { state: "refuse", hazard: "F72", why, remedy: FORGET_STEPS };
   },
@@ -52,7 +53,7 @@ export const hardenInventory: Step<"inventory-harden", typeof READS> = {
  * changes: a later inventory would hide an entry that stage harden itself has lost.
  */
 export async function renewInventory(ctx: StepContext<"strict">): Promise<void> {
-  const done = await ctx.journal.done(ID);
+  const done = await resultOf(ctx, ID);
   if (done === undefined || done.holder === ctx.lease.holder) return;
   ctx.log("taking a new inventory of OpenBao's content, because the stored one is from an earlier run");
   await repeatStep(ctx, hardenInventory);

@@ -3,7 +3,6 @@
 // reached when enough key holders have entered their new shares. Until then only the old key unseals the
 // servers, and an interrupted run leaves nothing to repair.
 import { resolve } from "node:path";
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { OpenBao } from "../../openbao/openBaoClient.ts";
 import { sealStatus } from "../../openbao/openBaoStatus.ts";
 import { readPgpKeys, type PgpKey } from "../../openbao/keys/pgpKeys.ts";
@@ -21,6 +20,7 @@ import { adviseOnTimeout } from "../../run/until.ts";
 import { formatShareCount } from "../../run/stepEvents.ts";
 import type { Concealed, Credential } from "../../openbao/keys/concealed.ts";
 import { addRightKey } from "../../openbao/keys/keySource.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -39,7 +39,7 @@ export const hardenShares: Step<"harden-shares", typeof READS> = {
 
   async observe(ctx): Promise<Observation<"harden-shares">> {
     const counts = await readShareCounts(ctx);
-    if (isWanted(ctx, counts) && (await ctx.journal.done("harden-shares")) !== undefined)
+    if (isWanted(ctx, counts) && (await resultOf(ctx, "harden-shares")) !== undefined)
       return { state: "done", observed: counts };
     // Replacing the old key requires that key, so fail early if it cannot be read.
     await ctx.keys();
@@ -104,7 +104,7 @@ function isWanted({ input }: StepContext<"harden">, { shares, needed }: Shares):
  * shares. The wanted numbers alone do not show a new key, because the old key may have had them, too.
  */
 async function wasKeyReplaced(ctx: StepContext<"harden">): Promise<boolean> {
-  const starts = (await ctx.journal.entries()).filter(isEntryOf("harden-shares", "act"));
+  const starts = (await readState(ctx)).step("harden-shares").starts;
   if (starts.some(({ observed: { shares = 0, needed = 0 } }) => !isWanted(ctx, { shares, needed })))
     return true;
   return readShareFile(resolve(ctx.input.harden!.shares!.file)).rotation !== undefined;

@@ -15,6 +15,7 @@ import { refuseKeyReferences } from "./keyReferences.ts";
 import { assertHardenedValues } from "./sealValues.ts";
 import { secretsPath } from "../../cluster/paths.ts";
 import { reveal } from "../../openbao/keys/concealed.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -38,7 +39,7 @@ export const removeOldKey: Step<"remove-old-key", typeof READS> = {
   async observe(ctx): Promise<Observation<"remove-old-key">> {
     const holders = (await listSecretsWithKey(ctx)).map(nameOf);
     if (holders.length === 0) return { state: "done", observed: { holders } };
-    const proved = ["restart-sealed", "compare-hardened"].map((step) => ctx.journal.done(step));
+    const proved = ["restart-sealed", "compare-hardened"].map((step) => resultOf(ctx, step));
     if ((await Promise.all(proved)).every((entry) => entry !== undefined))
       return { state: "todo", observed: { holders } };
     const why = "no restart has proved yet that the servers can be unsealed without the old key";

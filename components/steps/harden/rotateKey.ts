@@ -1,7 +1,6 @@
 // Before: a new key unseals the servers, but the data is still encrypted with the old encryption key. The old
 // file storage and every older backup contain that encryption key, and the old unseal key decrypts it there.
 // After: OpenBao encrypts all new writes with a new encryption key.
-import { isEntryOf } from "../../cluster/journal.ts";
 import { numberAt } from "../../cluster/fields.ts";
 import { hasPermission, ROTATE, allowRemedy } from "../../openbao/hardenNeeds.ts";
 import { mutatingOpenBao, type OpenBao } from "../../openbao/openBaoClient.ts";
@@ -11,6 +10,7 @@ import { requireLeader } from "../../server/leader.ts";
 import { readStoredRootToken } from "./storedToken.ts";
 import { bao as baoCommand } from "../../config/commands.ts";
 import type { Concealed } from "../../openbao/keys/concealed.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -26,7 +26,7 @@ export const rotateKey: Step<"rotate-key"> = {
 
   async observe(ctx): Promise<Observation<"rotate-key">> {
     // Until that restart has succeeded, the old unseal key might also decrypt the new encryption key.
-    if ((await ctx.journal.done("restart-sealed")) === undefined) {
+    if ((await resultOf(ctx, "restart-sealed")) === undefined) {
       const why = "no restart has proved yet that the servers can be unsealed without the old key";
       return { state: "refuse", hazard: "F72", why };
     }
@@ -64,7 +64,7 @@ async function readKeyTerm(ctx: StepContext): Promise<number> {
  * current term, because an interrupted run may already have rotated the key.
  */
 async function oldTerm(ctx: StepContext): Promise<number | undefined> {
-  const first = (await ctx.journal.entries()).find(isEntryOf(ID, "act"));
+  const first = (await readState(ctx)).step(ID).starts[0];
   return first?.observed.term;
 }
 

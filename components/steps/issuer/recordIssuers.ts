@@ -1,20 +1,20 @@
 // Records the issuers of identity tokens in the journal, while the store that has them can still be asked.
 import { isDeepStrictEqual } from "node:util";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { readIssuers } from "../../openbao/issuer.ts";
 import { lastIssuerRecord, type RecordId } from "../../run/state/issuerRecord.ts";
 import { Refused, type Facts, type StepContext } from "../../run/step.ts";
 import { readControl } from "../../server/trialRun.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /** The journal is one ConfigMap of at most 1 MiB. This is enough for about 1,500 namespaces with an issuer. */
 const MAX_RECORD_BYTES = 100_000;
 
 /** Records the issuers of the old server before the cutover. */
 export async function recordOldIssuers(ctx: StepContext): Promise<void> {
-  const entries = await ctx.journal.entries();
-  const files = entries.findLast(isEntryOf(["key-proof", "key-proof-cutover"], "done"))?.observed.issuerFiles;
+  const migration = await readState(ctx);
+  const files = migration.step(["key-proof", "key-proof-cutover"]).result?.observed.issuerFiles;
   const issuers = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token());
-  const last = lastIssuerRecord(entries, "issuer-record") ?? { issuers: {}, files: "" };
+  const last = lastIssuerRecord(migration, "issuer-record") ?? { issuers: {}, files: "" };
   if (!isDeepStrictEqual([last.issuers, last.files], [issuers, files ?? ""]))
     await append(ctx, "issuer-record", { issuers, files: files ?? "" });
 }
@@ -28,7 +28,7 @@ export async function recordFinalIssuers(
   files: string,
   node: string | undefined,
 ): Promise<void> {
-  const earlier = lastIssuerRecord(await ctx.journal.entries(), "issuer-record")?.issuers;
+  const earlier = lastIssuerRecord(await readState(ctx), "issuer-record")?.issuers;
   const { found } = await readControl(ctx, {
     quiet: [],
     node,
@@ -39,13 +39,11 @@ export async function recordFinalIssuers(
 
 /** Records the issuers on Raft before a rollback that keeps every write. */
 export async function recordRaftIssuers(ctx: StepContext): Promise<void> {
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   // The copy back to files revives the issuers from before the cutover. That is right for an issuer that has never arrived
   // on Raft, and wrong for one that somebody has removed there.
-  const hasArrived = entries.some(
-    (entry) => isEntryOf("issuer-record")(entry) && entry.observed.hasArrived === true,
-  );
-  const old = hasArrived ? lastIssuerRecord(entries, "issuer-record")?.issuers : undefined;
+  const hasArrived = migration.step("issuer-record").all.some(({ observed }) => observed.hasArrived === true);
+  const old = hasArrived ? lastIssuerRecord(migration, "issuer-record")?.issuers : undefined;
   const issuers = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token(), old);
   await append(ctx, "rollback-issuer-record", { issuers });
 }

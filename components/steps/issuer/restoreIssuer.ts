@@ -3,14 +3,12 @@
 // Before: openbao-0 is available on the new store. The step that unsealed it has normally written the issuer already.
 // After: each namespace has the issuer that it had when the old store stopped, unless the user has accepted its loss. If the
 // issuer was written shortly before the stop of the cutover, a test server has read it from the old file storage.
-import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal.ts";
 import { docsPath } from "../../config/commands.ts";
 import { shownId } from "../../openbao/inventory/compareInventory.ts";
 import { Digester } from "../../openbao/inventory/digester.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
 import { ISSUER_PATH, issuerCommands } from "../../openbao/issuer.ts";
 import { lastIssuerRecord, pendingIssuers } from "../../run/state/issuerRecord.ts";
-import { isDone, phaseOf } from "../../run/state/deriveState.ts";
 import {
   Refused,
   verifiedByAct,
@@ -26,6 +24,8 @@ import { setGuard } from "../../server/volumeGuard.ts";
 import { acceptIds } from "../comparisonVerdict.ts";
 import { recordFinalIssuers } from "./recordIssuers.ts";
 import { describeMissing, WRITE_BY_HAND, writeIssuers } from "./writeIssuers.ts";
+import { isDone, type MigrationState } from "../../run/state/migrationState.ts";
+import { readState } from "../../run/state/readState.ts";
 
 interface IssuerFacts {
   /** The number of issuers whose loss the user has accepted. */
@@ -51,15 +51,15 @@ export const restoreIssuer: Step<"restore-issuer", typeof READS, Result> = {
   reads: READS,
 
   async observe({ journal, input }): Promise<Observation<"restore-issuer">> {
-    const entries = await journal.entries();
-    const done = lastDone(entries, input.step);
+    const migration = await readState({ journal });
+    const done = migration.step(input.step).result;
     if (done !== undefined) return { state: "done", observed: done.observed };
     if (input.step === "rollback-issuer")
-      return hasCopiedBack(entries) || pendingIssuers(entries) !== undefined
+      return hasCopiedBack(migration) || pendingIssuers(migration) !== undefined
         ? { state: "todo", observed: {} }
         : { state: "done", observed: { note: "the old file storage has its issuer" } };
     // The users of that server may have chosen another issuer since, so the changelog leaves the decision to them.
-    return entries.some(isEntryOf("compare-cutover", "done")) || isDone(phaseOf(entries).completed, "cutover")
+    return migration.step("compare-cutover").isDone || isDone(migration.completed, "cutover")
       ? { state: "done", observed: { note: "an earlier release has done the cutover", isUnchecked: true } }
       : { state: "todo", observed: {} };
   },
@@ -67,10 +67,10 @@ export const restoreIssuer: Step<"restore-issuer", typeof READS, Result> = {
   async act(ctx): Promise<Result> {
     const isKnown =
       ctx.input.step === "rollback-issuer" ? await knowsRaftIssuers(ctx) : await learnFinalIssuers(ctx);
-    const entries = await ctx.journal.entries();
-    if (isKnown && !hasAnyIssuer(entries))
+    const migration = await readState(ctx);
+    if (isKnown && !hasAnyIssuer(migration))
       ctx.log("no namespace has an issuer of identity tokens", [], SKIPPED);
-    const pending = pendingIssuers(entries);
+    const pending = pendingIssuers(migration);
     const missing = pending && (await writeIssuers(ctx, pending));
     const unchecked = isKnown ? {} : { isUnchecked: true };
     if (missing === undefined) return unchecked;
@@ -97,11 +97,11 @@ export const restoreIssuer: Step<"restore-issuer", typeof READS, Result> = {
  * @returns false if they cannot be read, and the user has accepted that
  */
 async function learnFinalIssuers(ctx: Context): Promise<boolean> {
-  const [entries, { pod0 }] = await Promise.all([ctx.journal.entries(), readServerState(ctx)]);
+  const [migration, { pod0 }] = await Promise.all([readState(ctx), readServerState(ctx)]);
   const node = pod0?.spec?.nodeName;
   const files =
-    lastDone(entries, "fence-file-storage")?.observed.issuerFiles ?? (await setGuard(ctx, "file", node));
-  if (files === "" || files === lastIssuerRecord(entries, "issuer-record")?.files) return true;
+    migration.step("fence-file-storage").result?.observed.issuerFiles ?? (await setGuard(ctx, "file", node));
+  if (files === "" || files === lastIssuerRecord(migration, "issuer-record")?.files) return true;
   const ids = await unacceptedIds(ctx, [files]);
   if (ids.length === 0) return false;
   ctx.log(
@@ -123,20 +123,19 @@ async function learnFinalIssuers(ctx: Context): Promise<boolean> {
   }
 }
 
-function hasAnyIssuer(entries: readonly JournalEntry[]): boolean {
-  return entries
-    .filter(isEntryOf(["issuer-record", "rollback-issuer-record"]))
+function hasAnyIssuer(migration: MigrationState): boolean {
+  return migration.step(["issuer-record", "rollback-issuer-record"]).all
     .some(({ observed }) => Object.keys(observed.issuers ?? {}).length > 0);
 }
 
-function hasCopiedBack(entries: readonly JournalEntry[]): boolean {
-  return lastDone(entries, "rollback-swap")?.observed.kept !== undefined;
+function hasCopiedBack(migration: MigrationState): boolean {
+  return migration.step("rollback-swap").result?.observed.kept !== undefined;
 }
 
 /** Warns if the rollback has copied a Raft store that no server could be asked about. */
 async function knowsRaftIssuers(ctx: StepContext): Promise<boolean> {
-  const entries = await ctx.journal.entries();
-  if (lastIssuerRecord(entries, "rollback-issuer-record") !== undefined) return true;
+  const migration = await readState(ctx);
+  if (lastIssuerRecord(migration, "rollback-issuer-record") !== undefined) return true;
   ctx.log(
     "Raft was not available before this rollback, so its issuer of identity tokens could not be read. If somebody has set or changed that issuer since the cutover, write it again in each namespace:",
     issuerCommands({ "": "URL" }),

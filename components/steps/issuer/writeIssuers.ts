@@ -1,7 +1,6 @@
 // Writes the recorded issuers of identity tokens into the store that has just begun to serve.
 import { setTimeout as delay } from "node:timers/promises";
 import { throwIfStopped } from "../../access/underLease.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { inEach, issuerCommands, readIssuer, writeIssuer, type Issuers } from "../../openbao/issuer.ts";
 import type { Credential } from "../../openbao/keys/concealed.ts";
 import { tokenProblem } from "../../openbao/keys/tokenProblem.ts";
@@ -11,6 +10,8 @@ import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/st
 import { STOP_STEPS } from "../../run/state/deriveState.ts";
 import type { Facts, StepContext } from "../../run/step.ts";
 import { watchingSetup } from "../../server/watchSetup.ts";
+import { readState } from "../../run/state/readState.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
 
 /** Every token that OpenBao issues or checks in the meantime has the wrong issuer, so the server is asked often. */
 const POLL_MS = 25;
@@ -37,7 +38,7 @@ export async function writingIssuers<T>(
   unseal: () => Promise<T>,
   downAt?: number,
 ): Promise<T> {
-  const pending = pendingIssuers(await ctx.journal.entries());
+  const pending = pendingIssuers(await readState(ctx));
   if (pending === undefined) return unseal();
   const bao = ctx.bao(`${ctx.input.release}-0`);
   const token = ctx.token();
@@ -81,13 +82,13 @@ export async function writeIssuers(
   { token = ctx.token(), downAt }: { readonly token?: Promise<Credential>; readonly downAt?: number } = {},
 ): Promise<MissingIssuers | undefined> {
   const bao = ctx.bao(`${ctx.input.release}-0`);
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   // On Raft, any issuer that this program has not written is a user's write, which must not be lost. The file storage of a
   // rollback begins with the issuers from before the cutover.
   const mayReplace = (namespace: string, present: string): boolean =>
     record === "rollback-issuer-record" ||
     present === "" ||
-    entries.filter(isEntryOf(record)).some(({ observed }) => observed.issuers?.[namespace] === present);
+    migration.step(record).all.some(({ observed }) => observed.issuers?.[namespace] === present);
   const outcomes = await inEach(Object.keys(issuers), (namespace) =>
     writeOne(bao, token, namespace, issuers[namespace]!, mayReplace),
   );
@@ -101,7 +102,7 @@ export async function writeIssuers(
       why: failed[0].why,
     };
   const gapSeconds = [...outcomes.values()].includes("written")
-    ? Math.max(1, Math.ceil((endedAt - (downAt ?? stoppedAt(entries) ?? endedAt)) / 100)) / 10
+    ? Math.max(1, Math.ceil((endedAt - (downAt ?? stoppedAt(migration) ?? endedAt)) / 100)) / 10
     : undefined;
   const observed: Facts<RecordId> = { hasArrived: true, gapSeconds };
   await ctx.journal.append({ step: record, beat: "done", observed });
@@ -131,8 +132,8 @@ async function writeOne(
   }
 }
 
-function stoppedAt(entries: readonly JournalEntry[]): number | undefined {
+function stoppedAt(migration: MigrationState): number | undefined {
   const stop =
-    entries.findLast(isEntryOf(STOP_STEPS, "done")) ?? entries.findLast(isEntryOf(STOP_STEPS, "act"));
+    migration.step(STOP_STEPS).result ?? migration.step(STOP_STEPS).starts.at(-1);
   return stop && Date.parse(stop.time);
 }

@@ -3,16 +3,18 @@
 // After: that file storage, those of earlier attempts and their copies are removed from that volume, and the step has
 // named what it leaves. Raft's files are unchanged.
 import { textAt } from "../../cluster/fields.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
+import type { JournalEntry } from "../../cluster/journal.ts";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob.ts";
-import { describeLeft, type CopyKind } from "../../run/remainingCopies.ts";
-import { isNewerThanOldStore } from "../../run/state/rollbackProgress.ts";
+import { describeLeft, type CopyKind } from "../../run/state/remainingCopies.ts";
 import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step.ts";
 import { findDataClaim } from "../../server/serverPods.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { whyClusterIsDegraded } from "./wholeCluster.ts";
 import { readJournalOf } from "../../run/state/releaseJournal.ts";
+import { isNewerThanOldStore } from "../../run/rollbackRefusals.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -47,13 +49,11 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
         `the config key cleanup.fileData names ${ctx.input.cleanup?.fileData ?? "no volume"}, expected ${claim}`,
       );
     }
-    const done = await ctx.journal.done("cleanup-file-data");
+    const done = await resultOf(ctx, "cleanup-file-data");
     if (done !== undefined) return { state: "done", observed: done.observed };
     const [landed, compared] = await Promise.all([
-      ctx.journal.done("resume"),
-      ctx.journal
-        .entries()
-        .then((entries) => entries.findLast(isEntryOf(["compare-verify", "compare-restarted"], "done"))),
+      resultOf(ctx, "resume"),
+      readState(ctx).then(({ step }) => step(["compare-verify", "compare-restarted"]).result),
     ]);
     if (landed === undefined)
       return refuse("F72", "the journal has no record that stage land has completed the migration");
@@ -82,7 +82,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
     // The claim's age alone does not decide this, because a new claim may be a clone of the old volume.
     if (result.exitCode === 29) {
       const claim = await findDataClaim(ctx, `${ctx.input.release}-0`);
-      if (isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), await ctx.journal.entries())) {
+      if (isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), await readState(ctx))) {
         ctx.log("the volume was replaced after the cutover, so there is no old file storage to remove");
         await removeOwnJob(ctx, JOB);
         return { removed: 0, kept: 0, left: [] };
@@ -113,7 +113,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
 /** Returns the backups of the old store that any attempt has downloaded. They may be on another machine. */
 function backupFilesIn(history: readonly JournalEntry[]): Set<string> {
   return new Set(
-    history.filter(isEntryOf("backup-file", "done")).flatMap(({ observed }) => observed.file ?? []),
+    recordsOf(history).step("backup-file").results.flatMap(({ observed }) => observed.file ?? []),
   );
 }
 

@@ -6,9 +6,8 @@ import type { ReleaseName } from "../../release/release.ts";
 import { partsOf, type Remedy } from "../../config/remedy.ts";
 import { kubectl } from "../../config/commands.ts";
 import type { Drift } from "../../release/landing.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
-import { hasReported } from "../../cluster/olderEntries.ts";
 import type { EveryStep } from "../../cluster/stepFacts.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 const MAX_LISTED = 12;
 const LISTING_ORDER = ["pods", "values", "release", "objects"] as const;
@@ -18,11 +17,12 @@ const LISTING_ORDER = ["pods", "values", "release", "objects"] as const;
  * earlier refusal has reported it: a controller may change the object again each time that Helm applies it,
  * and then no run would ever succeed.
  */
-export function blockingDrifts(drifts: readonly Drift[], journal: readonly JournalEntry[]): Drift[] {
-  const refusals = journal.filter(isEntryOf(["resume", "zero-drift"], "refused"));
-  return drifts.filter(
-    (drift) => drift.part !== "objects" || !refusals.some((entry) => hasReported(entry, drift)),
-  );
+export function blockingDrifts(drifts: readonly Drift[], migration: StepRecords): Drift[] {
+  const { refusals } = migration.step(["resume", "zero-drift"]);
+  const reported = refusals.flatMap(({ observed }) => observed.reported ?? []);
+  const isReported = ({ object, field, how }: Drift): boolean =>
+    reported.some((one) => one.object === object && one.field === field && one.how === how);
+  return drifts.filter((drift) => drift.part !== "objects" || !isReported(drift));
 }
 
 /** Returns the journal fields that tell the next run which differences the user has already been shown. */

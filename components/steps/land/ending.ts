@@ -16,6 +16,7 @@ import { docsPath, kubectl } from "../../config/commands.ts";
 import { remedyLines } from "../../config/remedy.ts";
 import { readUpgradeRecord } from "../upgradeRecord.ts";
 import { retainVolume } from "../../cluster/claimUse.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -41,9 +42,9 @@ export const ending: Step<"ending", [], Facts<"ending">> = {
   reads: [],
 
   async observe(ctx): Promise<Observation<"ending">> {
-    const done = await ctx.journal.done("ending");
+    const done = await resultOf(ctx, "ending");
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if ((await ctx.journal.done("resume")) !== undefined) return { state: "todo", observed: {} };
+    if ((await resultOf(ctx, "resume")) !== undefined) return { state: "todo", observed: {} };
     return {
       state: "refuse",
       hazard: "F72",
@@ -52,9 +53,9 @@ export const ending: Step<"ending", [], Facts<"ending">> = {
   },
 
   async act(ctx): Promise<Facts<"ending">> {
-    const entries = await ctx.journal.entries();
+    const migration = await readState(ctx);
     const lines =
-      lastVerifiedSnapshot(entries) === undefined
+      lastVerifiedSnapshot(migration) === undefined
         ? [
             `Warning: no snapshot of the new Raft store has been taken and verified. ${docsPath("backups.md")} describes how to take one`,
           ]

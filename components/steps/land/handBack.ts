@@ -5,6 +5,7 @@ import { handBackObjects, handBackPatches } from "../../release/handBack.ts";
 import { readRelease } from "../../release/releaseReader.ts";
 import { type Facts, type Observation, type Step, verifiedByAct } from "../../run/step.ts";
 import { externalSecretPaths } from "../verify/externalSecrets.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -20,7 +21,7 @@ export const handBack: Step<"hand-back", typeof READS, Facts<"hand-back">> = {
   reads: READS,
 
   async observe(ctx): Promise<Observation<"hand-back">> {
-    if ((await ctx.journal.done("resume")) === undefined)
+    if ((await resultOf(ctx, "resume")) === undefined)
       return {
         state: "refuse",
         hazard: "F72",

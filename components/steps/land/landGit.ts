@@ -5,7 +5,6 @@
 import { writeFileSync } from "node:fs";
 import { normalize, relative, resolve } from "node:path";
 import { mutating } from "../../cluster/failpoint.ts";
-import type { JournalEntry } from "../../cluster/journal.ts";
 import { withLikeliestPlace } from "../../checkout/valuesPlace.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { readRelease } from "../../release/releaseReader.ts";
@@ -34,6 +33,8 @@ import {
   type Observation,
 } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
+import type { StepEntry } from "../../cluster/stepRecords.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -64,7 +65,7 @@ export const landGit: Step<"land-git", typeof READS, Facts<"land-git">> = {
   reads: READS,
 
   async observe(ctx): Promise<Observation<"land-git">> {
-    const verified = await ctx.journal.done("services");
+    const verified = await resultOf(ctx, "services");
     if (verified === undefined)
       return {
         state: "refuse",
@@ -74,7 +75,7 @@ export const landGit: Step<"land-git", typeof READS, Facts<"land-git">> = {
       };
     // This step's branch has the values from before stage harden, so it can no longer be compared with the
     // live values.
-    if ((await ctx.journal.done("seal-values")) !== undefined)
+    if ((await resultOf(ctx, "seal-values")) !== undefined)
       return { state: "done", observed: { note: "stage harden has changed the values since" } };
     // The step is never assumed to be done, because another machine may run it with a different clone.
     return { state: "todo", observed: {} };
@@ -144,9 +145,9 @@ async function writePullRequest(
   shared: PullRequest["shared"],
 ): Promise<void> {
   const checkout = resolve(plan.checkout);
-  const journal = await ctx.journal.entries();
+  const journal = await readState(ctx);
   const { release, namespace, replicas, delivery } = ctx.input;
-  const { themes, files } = withKeyCopy(result, await ctx.journal.done("git-keys"));
+  const { themes, files } = withKeyCopy(result, await resultOf(ctx, "git-keys"));
   const text = pullRequestText({
     ...result,
     themes,
@@ -167,7 +168,7 @@ async function writePullRequest(
  * Adds the commit that step git-keys made on the same branch to the lists of commits and files, so that it is
  * reviewed with the others.
  */
-function withKeyCopy({ themes, files }: LandResult, written: JournalEntry<"git-keys"> | undefined) {
+function withKeyCopy({ themes, files }: LandResult, written: StepEntry<"git-keys"> | undefined) {
   const file = written?.observed.file;
   return typeof file === "string"
     ? { themes: [SOPS_KEY_SUBJECT, ...themes], files: [file, ...files] }
@@ -185,7 +186,7 @@ async function buildLandPlan(
       "the cluster has no network policy openbao-raft, because no policy restricts the server's pods. So no network policy is written to Git",
     );
   }
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   const release = await readRelease(ctx.kube, input);
   const override = await withLikeliestPlace(
     git.checkout,
@@ -193,8 +194,8 @@ async function buildLandPlan(
   );
   const values = { liveValues: effectiveValues(release), referred: release.merged?.referred, override };
   const ours = {
-    serviceValues: addedServiceValues(entries),
-    keepsStore: derivesValues(input.method, entries),
+    serviceValues: addedServiceValues(migration),
+    keepsStore: derivesValues(input.method, migration),
   };
   const plan = landPlan(git, { ...input, ...ours, ...values }, policies);
   return { ...plan, ...(await deliveryOf(input).landing?.variables?.(ctx, release)) };

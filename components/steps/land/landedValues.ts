@@ -9,6 +9,7 @@ import { amount } from "../../text/text.ts";
 import type { Drift } from "../../release/landing.ts";
 import { gitValuesOf } from "../../checkout/gitValues.ts";
 import { pathOf, VALUES } from "../../chart/values.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 export interface ValuesComparison {
   readonly drift: readonly Drift[];
@@ -96,6 +97,6 @@ function key({ path }: ValueDifference): string {
 }
 
 async function landedCommit(ctx: StepContext): Promise<string | undefined> {
-  const head = (await ctx.journal.done("land-git"))?.observed.head;
+  const head = (await resultOf(ctx, "land-git"))?.observed.head;
   return typeof head === "string" ? head : undefined;
 }

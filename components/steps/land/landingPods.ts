@@ -1,5 +1,4 @@
 import type { PodIdentities } from "../../cluster/stepFacts.ts";
-import { isEntryOf, type JournalEntry } from "../../cluster/journal.ts";
 import { record } from "../../openbao/openBaoStatus.ts";
 import { earlyDriftMessage, blockingDrifts, driftFacts } from "./drift.ts";
 import { compareRelease } from "./landedRelease.ts";
@@ -9,7 +8,8 @@ import type { Facts, StepContext, Refusal } from "../../run/step.ts";
 import { podUids, restartedPods } from "../../server/serverPods.ts";
 import type { Release } from "../../release/release.ts";
 import type { AppliedRelease, Drift } from "../../release/landing.ts";
-import { refusalIn } from "../../cluster/olderEntries.ts";
+import { readState } from "../../run/state/readState.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 /**
  * Returns the pods, Helm revision and chart with which step zero-drift will compare. Returns nothing if the
@@ -34,7 +34,7 @@ export async function driftBeforeResume(
 ): Promise<Refusal | undefined> {
   if (!isMarked(release)) return undefined;
   const objects = (await compareRelease(ctx, release, {})).drift.filter(({ part }) => part === "objects");
-  const drifts = blockingDrifts(objects, await ctx.journal.entries());
+  const drifts = blockingDrifts(objects, await readState(ctx));
   return drifts.length === 0
     ? undefined
     : { state: "refuse", hazard: "I39", why: earlyDriftMessage(drifts), facts: driftFacts(drifts) };
@@ -54,11 +54,11 @@ export interface Baseline extends Partial<AppliedRelease> {
  * Returns the state with which step zero-drift compares: what step resume last recorded before it resumed
  * Flux, updated by the changes that step zero-drift has already reported.
  */
-export function readBaseline(entries: readonly JournalEntry[]): Baseline {
-  const found = entries.filter(isEntryOf("resume", "act")).findLast(hasPods);
-  const since = entries.slice(found ? entries.indexOf(found) + 1 : 0).filter(isEntryOf("zero-drift"));
-  const refused = since.findLastIndex((one) => refusalIn(one).podsChanged);
-  const told = since.slice(0, refused + 1).findLast((one) => one.beat === "act" && hasPods(one));
+export function readBaseline(records: StepRecords): Baseline {
+  const found = records.step("resume").starts.findLast(hasPods);
+  const { all: since, starts } = records.after(found).step("zero-drift");
+  const refused = since.findLastIndex(({ observed }) => observed.podsChanged);
+  const told = since.slice(0, refused + 1).findLast((one) => starts.includes(one) && hasPods(one));
   const { revision, chart } = found?.observed ?? {};
   const pods = (told ?? found)?.observed.pods;
   return {
@@ -66,7 +66,7 @@ export function readBaseline(entries: readonly JournalEntry[]): Baseline {
     ...(typeof pods === "object" && { pods }),
     ...(typeof revision === "number" && { revision }),
     // A newer chart from Git is also reported only once, and is accepted afterwards.
-    ...(typeof chart === "string" && !since.some((one) => refusalIn(one).chartChanged) && { chart }),
+    ...(typeof chart === "string" && !since.some(({ observed }) => observed.chartChanged) && { chart }),
   };
 }
 

@@ -19,9 +19,9 @@ import type { Release } from "../../release/release.ts";
 import { gitValuesOf } from "../../checkout/gitValues.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { whyClusterIsDegraded } from "./wholeCluster.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
 import { NotMerged } from "../../run/awaitedMerge.ts";
 import { askForMerge } from "./askForMerge.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -40,10 +40,10 @@ export const resume: Step<"resume", typeof READS> = {
 
   async observe(ctx): Promise<Observation<"resume">> {
     const { release } = await readServerState(ctx);
-    const done = await ctx.journal.done("resume");
+    const done = await resultOf(ctx, "resume");
     // Once this step is done, it stays done. If somebody suspends the release later, that is intentional.
     if (done !== undefined && !isMarked(release)) return { state: "done", observed: done.observed };
-    if ((await ctx.journal.done("land-git")) === undefined) {
+    if ((await resultOf(ctx, "land-git")) === undefined) {
       return {
         state: "refuse",
         hazard: "F69",
@@ -55,7 +55,7 @@ export const resume: Step<"resume", typeof READS> = {
     const drift = await driftBeforeResume(ctx, release);
     if (drift !== undefined) return drift;
     // A run that was killed past the point of no return has to finish, or the release would stay half paused.
-    const hasLanded = phaseOf(await ctx.journal.entries()).name === "landed";
+    const hasLanded = (await readState(ctx)).phase.name === "landed";
     const degraded = hasLanded ? undefined : await whyClusterIsDegraded(ctx);
     if (degraded !== undefined) {
       const message = `${degraded.why}. The migration is made permanent only while all nodes are healthy, so nothing was resumed`;

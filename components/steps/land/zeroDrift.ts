@@ -21,6 +21,7 @@ import {
 } from "../../run/step.ts";
 import { podUids } from "../../server/serverPods.ts";
 import type { Drift } from "../../release/landing.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -55,10 +56,10 @@ export const zeroDrift: Step<"zero-drift", typeof READS> = {
   reads: READS,
 
   async observe(ctx): Promise<Observation<"zero-drift">> {
-    const done = await ctx.journal.done("zero-drift");
+    const done = await resultOf(ctx, "zero-drift");
     // This step checks the state at one moment. Later changes have nothing to do with the migration.
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if ((await ctx.journal.done("resume")) === undefined) {
+    if ((await resultOf(ctx, "resume")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -86,15 +87,15 @@ async function assertNoDrift(ctx: Context): Promise<Facts<"zero-drift">> {
   if (!first.suspended) await deliveryOf(ctx.input).waitSettled(ctx);
   const followsGit = await deliveryOf(ctx.input).landing?.waitForGit?.(ctx, first);
   const release = await readRelease(ctx.kube, ctx.input);
-  const entries = await ctx.journal.entries();
-  const before = readBaseline(entries);
+  const migration = await readState(ctx);
+  const before = readBaseline(migration);
   const pods = Object.fromEntries(await podUids(ctx));
   const values = await convertLandRefusal("F69", () => compareLandedValues(ctx, release));
   const applied = await compareRelease(ctx, release, before, ctx.input.chart);
   refuseDrift(ctx, [
     ...(before.pods === undefined ? [] : podDrift(before.pods, pods)),
     ...values.drift,
-    ...blockingDrifts(applied.drift, entries),
+    ...blockingDrifts(applied.drift, migration),
   ]);
   if (values.besides.length > 0) {
     ctx.log(

@@ -28,10 +28,10 @@ import {
 import { readServerState } from "../../server/serverState.ts";
 import { amount } from "../../text/text.ts";
 import { labelAheadOfValues } from "../../server/activeLabel.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
 import { NOTE } from "../../run/stepEvents.ts";
 import { readStatefulSet } from "../../server/serverPods.ts";
 import { headlessService } from "../../chart/objects.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -67,7 +67,7 @@ export const networkProbe: Step<"network-probe", [], ProbeAccess> = {
     const before = await factsWhileDown(ctx, "network-probe", current);
     // Servers may share a node, so once the cutover has touched the server, the number of probed nodes no longer matters.
     const hasEnoughNodes = (before?.nodes?.length ?? 0) >= ctx.input.replicas;
-    if (before !== undefined && (hasEnoughNodes || phaseOf(await ctx.journal.entries()).name === "switching"))
+    if (before !== undefined && (hasEnoughNodes || (await readState(ctx)).phase.name === "switching"))
       return { state: "done", observed: before };
     return { state: "todo", observed: { ports: PROBE_PORTS } };
   },

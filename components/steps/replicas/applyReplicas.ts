@@ -3,7 +3,6 @@
 // restarted. With one node there is nothing to apply, because step flip has already set that count, and no
 // PodDisruptionBudget is required.
 import type { V1PodDisruptionBudget, V1StatefulSet } from "@kubernetes/client-node";
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
 import { raftPeers } from "../../openbao/openBaoStatus.ts";
 import { allowedDisruptions, budgetView } from "../../cluster/budget.ts";
@@ -23,6 +22,7 @@ import { amount } from "../../text/text.ts";
 import { docsPath } from "../../config/commands.ts";
 import { NOTE } from "../../run/stepEvents.ts";
 import { refuseLosingEdits } from "../editGuard.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -64,7 +64,7 @@ export const applyReplicas: Step<"apply-replicas", typeof READS> = {
         why: `the StatefulSet has ${current.statefulSet.spec?.replicas} replicas, expected ${replicas}`,
       };
     }
-    const done = await ctx.journal.done("apply-replicas");
+    const done = await resultOf(ctx, "apply-replicas");
     const peers = done?.observed.peers;
     // The user may have raised `replicas` since this step was done.
     const raised = Array.isArray(peers) && peers.length !== replicas;
@@ -129,11 +129,11 @@ export const applyReplicas: Step<"apply-replicas", typeof READS> = {
  */
 async function clearUnusedMarks(ctx: StepContext): Promise<void> {
   const { release: name, replicas } = ctx.input;
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   // Step ask-replicas marks all followers as non-voters at once, including those that never ran.
-  const wasAsked = entries.some(isEntryOf("ask-replicas", "act"));
+  const wasAsked = migration.step("ask-replicas").hasStarted;
   const ordinals = Array.from({ length: MAX_NODES - replicas }, (_, at) => replicas + at);
-  const unwanted = ordinals.filter((ordinal) => wasAsked || hasRun(entries, ordinal));
+  const unwanted = ordinals.filter((ordinal) => wasAsked || hasRun(migration, ordinal));
   const raft = unwanted.length === 0 ? undefined : await readMembership(ctx);
   if (raft !== undefined)
     await clearNonVoterMarks(

@@ -21,6 +21,7 @@ import { currentLeader } from "../../server/leader.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { SKIPPED } from "../../run/stepEvents.ts";
 import { refuseLosingEdits } from "../editGuard.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -36,10 +37,10 @@ export const applyServiceValues: Step<"service-values", typeof READS> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"service-values">> {
-    const done = await ctx.journal.done("service-values");
+    const done = await resultOf(ctx, "service-values");
     const added = done?.observed.added ?? [];
     // The step acts once even if it has no value to add, or the stage would not count as rehearsed.
-    const isFirstRun = (done ?? (await ctx.journal.done("apply-replicas"))) === undefined;
+    const isFirstRun = (done ?? (await resultOf(ctx, "apply-replicas"))) === undefined;
     if (plannedValues(ctx).every((value) => added.includes(value)))
       return { state: isFirstRun ? "todo" : "done", observed: { added } };
     if ((await readServerState(ctx)).isMigrated) return { state: "todo", observed: {} };

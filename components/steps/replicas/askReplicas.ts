@@ -16,6 +16,7 @@ import { addedServiceValues, replicasLayer } from "../../release/values/serviceV
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard.ts";
 import { rememberObjects } from "../../release/edits/objectsBefore.ts";
 import { VALUES } from "../../chart/values.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -40,7 +41,7 @@ export const askReplicas: Step<"ask-replicas", typeof READS> = {
       };
     }
     const replicas = await replicasNow(ctx);
-    const isDone = (await ctx.journal.done("ask-replicas")) !== undefined && replicas === ctx.input.replicas;
+    const isDone = (await resultOf(ctx, "ask-replicas")) !== undefined && replicas === ctx.input.replicas;
     return { state: isDone ? "done" : "todo", observed: { replicas } };
   },
 
@@ -61,7 +62,7 @@ export const askReplicas: Step<"ask-replicas", typeof READS> = {
     await refuseLosingEdits(ctx);
     await rememberObjects(ctx);
     const why = `OpenBao is available, and runs on Raft with ${amount(before, "node")}.`;
-    const added = addedServiceValues(await ctx.journal.entries());
+    const added = addedServiceValues(await readState(ctx));
     await showValues(ctx, why, "set", replicasLayer(replicas, added), ctx.input.valuesFile);
     const what = `your tool to apply ${VALUES.replicas}: ${replicas}`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {

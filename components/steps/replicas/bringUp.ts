@@ -17,6 +17,7 @@ import { clearVolume } from "./removeFollowers.ts";
 import { hasVote, withholdVote, readMembership } from "./votes.ts";
 import { kubectl } from "../../config/commands.ts";
 import { endBackOff, replaceFollower, scale } from "../../server/podControl.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 /**
  * The number of restarts that counts as a crash loop. Fewer are normal, because a postStart hook may fail
@@ -34,7 +35,7 @@ export async function startFollower(ctx: StepContext, ordinal: number): Promise<
   const isNew = (statefulSet.spec?.replicas ?? 0) <= ordinal;
   if (isNew) await start(ctx, pod, ordinal);
   else await startAgain(ctx, pod, statefulSet);
-  return !isNew && (await ctx.journal.done(`follower-${ordinal}`)) !== undefined;
+  return !isNew && (await resultOf(ctx, `follower-${ordinal}`)) !== undefined;
 }
 
 /**

@@ -38,6 +38,7 @@ import {
 } from "./votes.ts";
 import { adviseOnTimeout } from "../../run/until.ts";
 import { ordinalOf } from "../../cluster/stepIds.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -88,7 +89,7 @@ export const follower: Step<`follower-${number}`, [], Facts<`follower-${number}`
     const replicas = current.statefulSet.spec?.replicas ?? 0;
     // A lower replica count is fine if this follower has run before: the previous follower may have been
     // removed together with this one.
-    if (replicas < ordinal && !hasRun(await ctx.journal.entries(), ordinal)) {
+    if (replicas < ordinal && !hasRun(await readState(ctx), ordinal)) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -99,7 +100,7 @@ export const follower: Step<`follower-${number}`, [], Facts<`follower-${number}`
       const status = await sealStatusIfUp(ctx.bao(pod));
       // A follower that the user's tool started (with delivery external, or after stage land) is still checked
       // once, even if it is already a voter.
-      const isNew = (await isScaledByUser(ctx)) && (await ctx.journal.done(ctx.input.step)) === undefined;
+      const isNew = (await isScaledByUser(ctx)) && (await resultOf(ctx, ctx.input.step)) === undefined;
       if (status !== undefined && !status.sealed && !isNew)
         return { state: "done", observed: { voter: true } };
     }
@@ -301,10 +302,10 @@ async function isVoter(ctx: StepContext, pod: string): Promise<boolean> {
 export async function refuseLeftovers(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
   const claim = await findDataClaim(ctx, pod);
   if (claim === undefined) return;
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   // The follower's PersistentVolumeClaim is safe if a rollback has cleared it, or if it belongs to this
   // migration. A follower that was scaled down may be needed for the quorum.
-  if (hasRun(entries, ordinal) || isSetAside(entries, ordinal, claim.metadata?.uid ?? "")) return;
+  if (hasRun(migration, ordinal) || isSetAside(migration, ordinal, claim.metadata?.uid ?? "")) return;
   // The journal may have been lost, so check whether the node is a member of the cluster. Only a leader can
   // answer that.
   const { release: name, replicas } = ctx.input;

@@ -1,6 +1,5 @@
 // Runs the Job of step rollback-swap for the rollback mode keep-writes. The Job copies the entries of the
 // Raft store into a new file storage.
-import { lastDone } from "../../cluster/journal.ts";
 import { KubeError } from "../../cluster/kubeClient.ts";
 import {
   INACCESSIBLE_FOLDER,
@@ -23,6 +22,7 @@ import { ensureUnsealed } from "../../server/unseal/unseal.ts";
 import { tryStoppedStore } from "./rollbackTrial.ts";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem.ts";
 import { scale } from "../../server/podControl.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /**
  * The Job's exit code if Raft's mount tables differ from those that step rollback-trial converted for file
@@ -71,8 +71,8 @@ export async function carryBack(
   ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
   setAsideJob: NodeJob,
 ): Promise<Facts<"rollback-swap">> {
-  const entries = await ctx.journal.entries();
-  const size = (lastDone(entries, "rollback-trial") ?? lastDone(entries, "file-copy"))?.observed;
+  const migration = await readState(ctx);
+  const size = (migration.step("rollback-trial").result ?? migration.step("file-copy").result)?.observed;
   let memory = fitsMemory(size);
   const run = async (): Promise<JobResult> => {
     const result = await runJob(ctx, carryBackJob(setAsideJob, memory));

@@ -18,6 +18,7 @@ import { merged } from "../../release/values/mergeValues.ts";
 import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import { askForPins } from "../../release/fileStorage/askForPins.ts";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -33,10 +34,10 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   async observe(ctx): Promise<Observation<"rollback-ask-values">> {
     const { release, valuesSelectRaft, pod0 } = await readServerState(ctx);
     if (!isPaused(release)) return { state: "done", observed: { note: "nothing is paused" } };
-    const entries = await ctx.journal.entries();
-    if (!valuesSelectRaft && !entries.some(({ step }) => step === "ask-raft-values"))
+    const { step } = await readState(ctx);
+    if (!valuesSelectRaft && !step("ask-raft-values").hasRun)
       return { state: "done", observed: { note: "the values for Raft were never asked for" } };
-    const done = await ctx.journal.done("rollback-ask-values");
+    const done = await resultOf(ctx, "rollback-ask-values");
     const { fault } = await readLiveServer(ctx.kube, ctx.input);
     if (fault === undefined && done !== undefined) return { state: "done", observed: done.observed };
     return { state: "todo", observed: { flipped: valuesSelectRaft, node: pod0?.spec?.nodeName } };
@@ -77,7 +78,7 @@ async function untilValuesReverted(ctx: StepContext): Promise<void> {
 }
 
 async function askToRemoveRaftValues(ctx: StepContext): Promise<void> {
-  const added = serviceLayer(addedServiceValues(await ctx.journal.entries()));
+  const added = serviceLayer(addedServiceValues(await readState(ctx)));
   const values = merged(await raftValuesToApply(ctx.kube, ctx.input.namespace), added);
   const { isAvailable, replicas, state } = await readAvailability(ctx);
   const quorum =

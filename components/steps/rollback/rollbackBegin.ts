@@ -2,18 +2,11 @@
 // Before: the migration has not been made permanent (stage land).
 // After: the deployment tool and the CronJobs are paused, and the journal records that a rollback is under
 // way. No restart of the server begins a copy to Raft. The migration cannot continue until the rollback ends.
-import { isEntryOf, isForward } from "../../cluster/journal.ts";
 import { isLeftResumed } from "../../release/applyRelease.ts";
 import { hasMigrationValues, hasValuesRecord } from "../../release/values/originalValues.ts";
 import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pause/pauseRecord.ts";
 import { pauseAll, waitUntilIdle } from "../../release/pause/pausing.ts";
-import {
-  landedRefusal,
-  otherModeRefusal,
-  methodRefusal,
-  rollbackState,
-  currentRollbackMode,
-} from "../../run/state/rollbackProgress.ts";
+import { otherModeRefusal } from "../../run/state/rollbackProgress.ts";
 import { rendersRaft } from "../../server/renderedConfig.ts";
 import type { Observation, Step, StepContext } from "../../run/step.ts";
 import { removeCopyContainer } from "../../server/copyInPod.ts";
@@ -23,6 +16,8 @@ import { proveSoleSuccessor } from "../../server/successor/prove.ts";
 import { docsPath } from "../../config/commands.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { keepRunningImage, refuseUnlessWayBack } from "./wayBack.ts";
+import { landedRefusal, methodRefusal } from "../../run/rollbackRefusals.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -40,28 +35,28 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
   reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-begin">> {
-    const entries = await ctx.journal.entries();
-    const state = rollbackState(entries);
+    const migration = await readState(ctx);
+    const { phase, oldStore, rollback } = migration;
     const { release, status0, valuesSelectRaft } = await readServerState(ctx);
     const { method } = ctx.input;
     const rollbackMode = modeOf(ctx);
     const source = method.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherMethod = rollbackMode === "one-node" ? undefined : methodRefusal(method, state, source);
+    const otherMethod = rollbackMode === "one-node" ? undefined : methodRefusal(method, oldStore, source);
     if (otherMethod !== undefined) return { state: "refuse", hazard: "F80", why: otherMethod };
-    const otherMode = otherModeRefusal(entries, rollbackMode);
+    const otherMode = otherModeRefusal(migration, rollbackMode);
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     const isChanged = hasMigrationValues(release, method);
     // A release that has the migration's values and lacks the annotation with which this program marks it as suspended was
     // handed back to the deployment tool for good (stage land), even if the journal was lost.
-    if (state.landedAt !== undefined || (isChanged && !isMarked(release) && !state.underWay)) {
+    if (phase.name === "landed" || (isChanged && !isMarked(release) && !rollback.isUnderWay)) {
       return {
         state: "refuse",
         hazard: "F79",
-        why: `${landedRefusal(state, new Date())}. Set openbao-migration:rollback to false, and repair Raft instead`,
+        why: `${landedRefusal(migration, new Date())}. Set openbao-migration:rollback to false, and repair Raft instead`,
       };
     }
     if (isPaused(release) && (await hasBegun(ctx))) return { state: "done", observed: { begun: true } };
-    if (method.keepsStore && !isChanged && !isMarked(release) && !state.underWay)
+    if (method.keepsStore && !isChanged && !isMarked(release) && !rollback.isUnderWay)
       return nothingDone("it is one Raft node, and nothing is paused");
     if (
       status0?.storageType === "file" &&
@@ -72,14 +67,14 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       if (!status0.sealed) return nothingDone("it serves from file storage, and nothing is paused");
       // The store was already lost before the migration (migration method restore, from a snapshot file), so a
       // rollback cannot bring it back.
-      if (!status0.initialized && !state.underWay) return nothingDone("its file storage is empty, as it was");
+      if (!status0.initialized && !rollback.isUnderWay) return nothingDone("its file storage is empty, as it was");
     }
     if (valuesSelectRaft && !hasValuesRecord(release) && rollbackMode !== "one-node") {
       return {
         state: "refuse",
         hazard: "F96",
         why:
-          state.fileDataAsOf === undefined && status0?.storageType !== "file"
+          oldStore.lastWrittenAt === undefined && status0?.storageType !== "file"
             ? "the release has no record of its old Helm values, and the journal has no record that the server was stopped. So stage land has completed the migration, and the file storage lacks everything written since. Set openbao-migration:rollback to false"
             : `the release has no record of its old Helm values. Restore those values by hand as ${docsPath("rollback.md")} describes, and leave the release paused`,
       };
@@ -91,7 +86,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       : await recordBefore(ctx, await writersOf(ctx), valuesSelectRaft);
     return {
       state: "todo",
-      observed: { fileDataAsOf: state.fileDataAsOf, flipped: valuesSelectRaft, before, way: rollbackMode },
+      observed: { fileDataAsOf: oldStore.lastWrittenAt, flipped: valuesSelectRaft, before, way: rollbackMode },
     };
   },
 
@@ -126,7 +121,6 @@ function nothingDone(note: string): Observation<"rollback-begin"> {
  * rollback that was cancelled since, or that used another mode, does not count either.
  */
 async function hasBegun({ journal, input }: StepContext<"rollbackMode">): Promise<boolean> {
-  const entries = await journal.entries();
-  const done = entries.findLastIndex(isEntryOf("rollback-begin", "done"));
-  return done > entries.findLastIndex(isForward) && currentRollbackMode(entries) === modeOf({ input });
+  const { afterMigration, rollback } = await readState({ journal });
+  return afterMigration().step("rollback-begin").isDone && rollback.mode === modeOf({ input });
 }

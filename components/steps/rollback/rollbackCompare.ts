@@ -5,7 +5,6 @@
 // manifest, and no better store exists. In the mode keep-writes, the content is compared with what the trial
 // of the rollback read from Raft, and the same differences stop the step as in the cutover. Without a valid
 // token, the step waits for one. If the writes were discarded, a rejected token skips the comparison instead.
-import { isForward, lastDone } from "../../cluster/journal.ts";
 import { KubeError } from "../../cluster/kubeClient.ts";
 import { differences, NOT_ON_COPIES, withoutIssuers } from "../../openbao/inventory/compareCopies.ts";
 import { covers } from "../../openbao/inventory/coverage.ts";
@@ -24,11 +23,11 @@ import { comparisonFacts, judgeLiveServer } from "../comparisonVerdict.ts";
 import { takeInventoryFromPod } from "../inventorySteps.ts";
 import { writeNames } from "../namesFile.ts";
 import { concludeComparison } from "../../run/comparisonLine.ts";
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import { amount } from "../../text/text.ts";
 import { orWaitForToken } from "../waitForToken.ts";
 import type { ComparisonFields } from "../../run/stepInput.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -50,18 +49,18 @@ export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"roll
   reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-compare">> {
-    const done = await ctx.journal.done("rollback-compare");
+    const done = await resultOf(ctx, "rollback-compare");
     if (done !== undefined) return { state: "done", observed: done.observed };
     // A content inventory from an earlier migration attempt may still be stored. Only the journal shows
     // whether this attempt has taken its own.
-    return (await ctx.journal.done("inventory-cutover")) === undefined
+    return (await resultOf(ctx, "inventory-cutover")) === undefined
       ? { state: "done", observed: { note: "no inventory was taken; the server had not been stopped" } }
       : { state: "todo", observed: {} };
   },
 
   async act(ctx): Promise<Facts<"rollback-compare">> {
     const { release, volatile, strict } = ctx.input;
-    const kept = (await ctx.journal.done("rollback-swap"))?.observed.kept;
+    const kept = (await resultOf(ctx, "rollback-swap"))?.observed.kept;
     if (kept !== undefined) return orWaitForToken(ctx, () => compareKeptWrites(ctx));
     const before = await loadIfComplete(ctx, "cutover");
     if (before === undefined) return notCompared(ctx, 'the inventory "cutover" is no longer stored');
@@ -82,10 +81,10 @@ export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"roll
       ...differenceNames(before, now, options),
       ...(onRaft ? differenceNames(onRaft, now, { volatile: [] }).map((name) => `on Raft, ${name}`) : []),
     ]);
-    const { fileDataAsOf } = rollbackState(await ctx.journal.entries());
+    const { lastWrittenAt } = (await readState(ctx)).oldStore;
     if (ctx.input.rollbackMode === undefined)
       ctx.log(
-        `the content is as of ${fileDataAsOf ?? "an unknown time"}; what clients have written to Raft since then is not included`,
+        `the content is as of ${lastWrittenAt ?? "an unknown time"}; what clients have written to Raft since then is not included`,
       );
     const missing = comparison.lost.length + comparison.regressed.length;
     if (missing > 0) {
@@ -95,7 +94,7 @@ export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"roll
     }
     const leftBehind = onRaft && countLeftBehind(before, onRaft, now);
     concludeComparison(ctx, comparisonFacts(comparison), { basis: "from before the cutover" });
-    return { ...comparisonFacts(comparison), fileDataAsOf, leftBehind };
+    return { ...comparisonFacts(comparison), fileDataAsOf: lastWrittenAt, leftBehind };
   },
 
   verify: verifiedByAct,
@@ -131,7 +130,7 @@ async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Fa
   const pod = `${ctx.input.release}-0`;
   const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
   // The inventory was read from an isolated copy. What such a copy lacks was not compared, and must not count as added.
-  const withoutMounts = (await ctx.journal.done("rollback-trial"))?.observed.withoutMounts === true;
+  const withoutMounts = (await resultOf(ctx, "rollback-trial"))?.observed.withoutMounts === true;
   const empty = (await listMounts(ctx.bao(pod), await ctx.token())).filter(({ type, isQuiet }) =>
     withoutMounts ? !/^(ns_)?(identity|system|token|cubbyhole)$/.test(type) : !isQuiet,
   );
@@ -178,7 +177,6 @@ async function loadIfComplete(ctx: StepContext, label: string): Promise<Inventor
  * stored inventory "rollback" is from an earlier rollback.
  */
 async function hasRaftInventory({ journal }: StepContext): Promise<boolean> {
-  const entries = await journal.entries();
-  const since = entries.slice(entries.findLastIndex(isForward) + 1);
-  return typeof lastDone(since, "rollback-inventory")?.observed.entries === "number";
+  const { afterMigration } = await readState({ journal });
+  return typeof afterMigration().step("rollback-inventory").result?.observed.entries === "number";
 }

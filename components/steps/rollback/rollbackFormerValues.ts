@@ -2,7 +2,6 @@
 // Before: openbao-0 is the only voter. It is the leader, unless it is down and no other node has ever had a vote.
 // After: the former Helm values are applied, and the release is paused again. openbao-0 is active, and is the only Raft
 // member and the only pod. A server that was working has kept running, and reads its former config at its next start.
-import { isEntryOf, isForward } from "../../cluster/journal.ts";
 import { isRenderedFrom } from "../../openbao/config/configValue.ts";
 import { haRaftConfig } from "../../openbao/config/targetValues.ts";
 import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease.ts";
@@ -12,7 +11,7 @@ import { addedServiceValues, replicasLayer } from "../../release/values/serviceV
 import { layerOf, layerPath } from "../../release/values/layers.ts";
 import { merged } from "../../release/values/mergeValues.ts";
 import { showValues } from "../../release/values/valuesToApply.ts";
-import { firstHasEveryWrite, rollbackState } from "../../run/state/rollbackProgress.ts";
+import { firstHasEveryWrite } from "../../run/state/rollbackProgress.ts";
 import type { Observation, Step, StepContext } from "../../run/step.ts";
 import { keepWaiting, until } from "../../run/until.ts";
 import { currentLeader } from "../../server/leader.ts";
@@ -33,6 +32,7 @@ import {
   soleVoter,
   verifyOneNode,
 } from "./shrinkToOneNode.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -48,11 +48,11 @@ export const rollbackFormerValues: Step<"rollback-former-values", typeof READS> 
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-former-values">> {
-    const entries = await ctx.journal.entries();
-    if (!rollbackState(entries).underWay)
+    const migration = await readState(ctx);
+    if (!migration.rollback.isUnderWay)
       return { state: "done", observed: { note: "no rollback is under way" } };
     // The former values have one replica, which would take the quorum from a cluster with other voters.
-    if (!firstHasEveryWrite(entries) || (await currentLeader(ctx)) !== undefined) await soleVoter(ctx);
+    if (!firstHasEveryWrite(migration) || (await currentLeader(ctx)) !== undefined) await soleVoter(ctx);
     return { state: "todo", observed: { replicas: await replicasNow(ctx) } };
   },
 
@@ -85,12 +85,12 @@ async function dropFollowers(ctx: StepContext, nodeCount: number): Promise<void>
 }
 
 async function undoValues(ctx: StepContext<"discardEdits" | "valuesFile">): Promise<void> {
-  const entries = await ctx.journal.entries();
+  const migration = await readState(ctx);
   // Without any entry of the migration, the journal may have been lost, and proves nothing.
-  if (entries.some(isEntryOf(["prepare-node", "raft-values"], "act")) || !entries.some(isForward))
+  if (migration.step(["prepare-node", "raft-values"]).hasStarted || !migration.hasAnyStep)
     return deliveryOf(ctx.input).userAppliesValues ? askForFormerValues(ctx) : applyFormerValues(ctx);
   // Releases up to 1.5.0 changed only the replica count and the Services of such a server.
-  if (entries.some(isEntryOf("inventory-cutover"))) await returnToOneReplica(ctx);
+  if (migration.step("inventory-cutover").hasRun) await returnToOneReplica(ctx);
 }
 
 async function applyFormerValues(ctx: StepContext<"discardEdits">): Promise<void> {
@@ -116,7 +116,7 @@ async function askForFormerValues(ctx: StepContext): Promise<void> {
       : undefined;
   };
   if ((await describeProblem()) !== undefined) {
-    const later = replicasLayer(await replicasNow(ctx), addedServiceValues(await journal.entries()));
+    const later = replicasLayer(await replicasNow(ctx), addedServiceValues(await readState({ journal })));
     await showValues(
       ctx,
       `${input.release}-0 no longer needs the other nodes.`,

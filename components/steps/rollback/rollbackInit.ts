@@ -10,6 +10,7 @@ import { setAsideKeyBackup } from "../../server/unseal/keyBackup.ts";
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { docsPath } from "../../config/commands.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -31,7 +32,7 @@ export const rollbackInit: Step<"rollback-init"> = {
     // While the new store may still be in use, its keys must stay in the key Secret, where its followers and
     // its unseal hook read them. A server on file storage means that somebody has rolled back by hand.
     const { status0 } = await readServerState(ctx);
-    if (status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {
+    if (status0?.storageType !== "file" && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",

@@ -8,6 +8,7 @@ import { takeInventoryFromPod } from "../inventorySteps.ts";
 import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step.ts";
 import { leaderAfterElection } from "../../server/leader.ts";
 import { readServerState, podNames } from "../../server/serverState.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -35,7 +36,7 @@ export const rollbackInventory: Step<"rollback-inventory", typeof READS, Facts<"
     // Take a new inventory even if one exists. The existing one may be from a cancelled rollback, and Raft
     // may have accepted writes since.
     if (isMigrated && !isDown) return { state: "todo", observed: {} };
-    const done = await ctx.journal.done("rollback-inventory");
+    const done = await resultOf(ctx, "rollback-inventory");
     return { state: "done", observed: done?.observed ?? { note: "no server answers from Raft" } };
   },
 

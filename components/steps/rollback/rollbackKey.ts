@@ -19,6 +19,7 @@ import { readServerState } from "../../server/serverState.ts";
 import { runsOnFileStorage } from "./runsOnFileStorage.ts";
 import { setConfig } from "../../config/commands.ts";
 import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -34,7 +35,7 @@ export const rollbackKey: Step<"rollback-key", [], Facts<"rollback-key">> = {
     const current = await readServerState(ctx);
     if (await runsOnFileStorage(ctx, current))
       return { state: "done", observed: { note: "it runs on file storage" } };
-    if ((await ctx.journal.done("rollback-swap")) !== undefined)
+    if ((await resultOf(ctx, "rollback-swap")) !== undefined)
       return { state: "done", observed: { note: "Raft's files are set aside already" } };
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
   },

@@ -4,7 +4,6 @@
 // step service-values are removed. This ends the rollback
 // in the mode one-node. The migration is back at the end of stage cutover, so what that stage paused
 // stays paused.
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import type { Observation, Step } from "../../run/step.ts";
 import {
   removeFollowers,
@@ -13,6 +12,7 @@ import {
   soleVoter,
   verifyOneNode,
 } from "./shrinkToOneNode.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -28,7 +28,7 @@ export const rollbackOneNode: Step<"rollback-one-node", typeof READS> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-one-node">> {
-    if (!rollbackState(await ctx.journal.entries()).underWay)
+    if (!(await readState(ctx)).rollback.isUnderWay)
       return { state: "done", observed: { note: "no rollback is under way" } };
     const { peers } = await soleVoter(ctx);
     return { state: "todo", observed: { replicas: await replicasNow(ctx), peers: peers.length } };

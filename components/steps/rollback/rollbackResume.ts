@@ -10,13 +10,13 @@ import { hasMigrationValues } from "../../release/values/originalValues.ts";
 import { labelActive } from "../../server/activeLabel.ts";
 import { rendersRaft } from "../../server/renderedConfig.ts";
 import { resumeWithoutRestart } from "../land/resuming.ts";
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 import { ChartHasChanged } from "../../release/fileStorage/pins.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -33,7 +33,7 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
   async observe(ctx): Promise<Observation<"rollback-resume">> {
     const { release } = await readServerState(ctx);
     // Once the rollback has ended, step rollback-flux resumes whatever is still paused.
-    if (!rollbackState(await ctx.journal.entries()).underWay)
+    if (!(await readState(ctx)).rollback.isUnderWay)
       return { state: "done", observed: { suspended: isPaused(release) } };
     return (await refusalUnlessRolledBack(ctx)) ?? { state: "todo", observed: {} };
   },

@@ -9,6 +9,7 @@ import { lostNodeRemedy, serverPods, findDataClaim } from "../../server/serverPo
 import { readServerState } from "../../server/serverState.ts";
 import { setFollowerAside } from "../replicas/removeFollowers.ts";
 import { ordinalOf } from "../../cluster/stepIds.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -32,14 +33,14 @@ export const rollbackSetAside: Step<
   async observe(ctx): Promise<Observation<`rollback-set-aside-${number}`>> {
     const ordinal = followerOf(ctx);
     const pod = `${ctx.input.release}-${ordinal}`;
-    const [claim, entries, current, pods] = await Promise.all([
+    const [claim, migration, current, pods] = await Promise.all([
       findDataClaim(ctx, pod),
-      ctx.journal.entries(),
+      readState(ctx),
       readServerState(ctx),
       serverPods(ctx),
     ]);
     if (claim === undefined) return { state: "done", observed: { note: "no volume of this ordinal" } };
-    if (isSetAside(entries, ordinal, claim.metadata?.uid ?? "")) {
+    if (isSetAside(migration, ordinal, claim.metadata?.uid ?? "")) {
       return { state: "done", observed: { claimUid: claim.metadata?.uid } };
     }
     const replicas = current.statefulSet.spec?.replicas ?? 0;
@@ -62,7 +63,7 @@ export const rollbackSetAside: Step<
 
   async act(ctx): Promise<Facts<`rollback-set-aside-${number}`>> {
     const ordinal = followerOf(ctx);
-    const facts = await setFollowerAside(ctx, ordinal, asideName(await ctx.journal.entries()));
+    const facts = await setFollowerAside(ctx, ordinal, asideName(await readState(ctx)));
     const claim = await findDataClaim(ctx, `${ctx.input.release}-${ordinal}`);
     return { ...facts, claimUid: claim?.metadata?.uid };
   },

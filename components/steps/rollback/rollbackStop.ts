@@ -5,7 +5,6 @@ import { hasOtherKey, testKeyAfterKeyHolders } from "../../server/unseal/provenK
 import { renewLogin } from "../../run/renewLogin.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
-import { OTHER_KEY, rollbackState } from "../../run/state/rollbackProgress.ts";
 import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step.ts";
 import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
@@ -23,6 +22,8 @@ import { refuseUnwatchedOutage } from "../../run/unwatched.ts";
 import { stopAllServers } from "../../server/podControl.ts";
 import { proveSoleSuccessor } from "../../server/successor/prove.ts";
 import { refuseUnlessWayBack } from "./wayBack.ts";
+import { OTHER_KEY } from "../../run/rollbackRefusals.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -58,7 +59,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     if (current.statefulSet.spec?.replicas === 0 && pods.length === 0) {
       return { state: "done", observed: { replicas: 0 } };
     }
-    if (!isPaused(current.release) || !rollbackState(await ctx.journal.entries()).underWay) {
+    if (!isPaused(current.release) || !(await readState(ctx)).rollback.isUnderWay) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -111,7 +112,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     await renewLogin(ctx, isAvailable);
     const beforeStop = async (): Promise<void> => {
       await ctx.lease.assertHeld();
-      if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx)))
+      if (ctx.input.rollbackMode === "keep-writes" && (await firstServerLeadsRaft(ctx)))
         await recordRaftIssuers(ctx);
       await refuseUnwatchedOutage(isAvailable);
       announceOutage(ctx);
@@ -127,7 +128,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
   next: (method) => rollbackOutageSteps(method).map(({ script }) => loadStep(script)),
 };
 
-async function isServingRaft(ctx: StepContext): Promise<boolean> {
+async function firstServerLeadsRaft(ctx: StepContext): Promise<boolean> {
   const { isMigrated, status0 } = await readServerState(ctx);
   return isMigrated && status0?.sealed === false && isLeader(ctx.bao(`${ctx.input.release}-0`));
 }

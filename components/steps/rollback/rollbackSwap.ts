@@ -3,7 +3,6 @@
 // After: only the file storage is at the root of the volume, verified to equal what step carry copied. The
 // Raft files are set aside on the same volume, and none is deleted. In the mode keep-writes, the file storage
 // is a new one with the entries from Raft, and the old one is set aside too.
-import { isEntryOf, allDone, type JournalEntry } from "../../cluster/journal.ts";
 import { kubectl, rollback, setConfig } from "../../config/commands.ts";
 import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage.ts";
 import {
@@ -13,14 +12,15 @@ import {
   type JobRefusals,
 } from "../../jobs/jobResult.ts";
 import { removeJob, runJob, type NodeJob } from "../../jobs/nodeJob.ts";
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods.ts";
 import { asideName, VOLUME_FULL } from "../../run/setAside.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { carryBack, NothingMoved, restartOnRaft } from "./carryBack.ts";
 import { runsOnFileStorage } from "./runsOnFileStorage.ts";
-import { isFollowerStep, ordinalOf } from "../../cluster/stepIds.ts";
+import { ordinalOf, FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
+import type { MigrationState } from "../../run/state/migrationState.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -70,9 +70,8 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
   },
 
   async act(ctx): Promise<Facts<"rollback-swap">> {
-    const entries = await ctx.journal.entries();
-    const node = entries
-      .filter(isEntryOf(["stop", "rollback-stop"], "act"))
+    const migration = await readState(ctx);
+    const node = migration.step(["stop", "rollback-stop"]).starts
       .findLast((entry) => typeof entry.observed.node === "string")?.observed.node;
     // A killed run may have left the Job that copies the data to Raft running on the same volume.
     await removeJob(ctx.kube, ctx.input.namespace, "openbao-raft-carry");
@@ -83,16 +82,16 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
       // The work folder is on disk, because repairing damaged entries reads the whole Raft store into it.
       memory: false,
       files: {
-        aside: asideName(entries),
+        aside: asideName(migration),
         role: "first",
-        source: rollbackState(entries).setAsideFrom ?? "unknown",
+        source: migration.oldStore.setAsideFrom ?? "unknown",
       },
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(typeof node === "string" && { node }),
     };
     const facts = await (ctx.input.rollbackMode === "keep-writes"
       ? swapKeepingWrites(ctx, job)
-      : swapDiscardingWrites(ctx, job, entries));
+      : swapDiscardingWrites(ctx, job, migration));
     logDamage(ctx, facts);
     return facts;
   },
@@ -112,10 +111,10 @@ function recordNothingMoved({ journal, input }: StepContext): Promise<void> {
 async function swapDiscardingWrites(
   ctx: StepContext,
   job: NodeJob,
-  entries: readonly JournalEntry[],
+  migration: MigrationState,
 ): Promise<Facts<"rollback-swap">> {
   const result = await runJob(ctx, job);
-  const refusals = refusalsOf(ctx, entries);
+  const refusals = refusalsOf(ctx, migration);
   if (result.exitCode in refusals) await recordNothingMoved(ctx);
   throwUnlessSucceeded(result, refusals);
   return result.facts;
@@ -138,16 +137,15 @@ async function swapKeepingWrites(
   }
 }
 
-function refusalsOf({ input }: StepContext, entries: readonly JournalEntry[]): JobRefusals {
+function refusalsOf({ input }: StepContext, { step, after }: MigrationState): JobRefusals {
   const { release } = input;
-  const begun = entries.findLastIndex(isEntryOf("rollback-begin", "act"));
   // Find how many servers ran before the rollback. If step rollback-stop was interrupted, its first attempt
   // recorded all pods, and later attempts only the remaining ones.
-  const stops = entries.slice(Math.max(0, begun)).filter(isEntryOf("rollback-stop"));
+  const stops = after(step("rollback-begin").starts.at(-1)).step("rollback-stop").all;
   const counts = stops.map(({ observed }) => observed.pods?.length ?? 1);
   // If somebody had scaled to 0 before, step rollback-stop recorded no pods. The follower steps in the
   // journal then show how many nodes had joined.
-  const followers = allDone(entries).map(({ step }) => 1 + (isFollowerStep(step) ? ordinalOf(step) : 0));
+  const followers = step(FOLLOWER_STEPS).results.map((done) => 1 + ordinalOf(done.step));
   const count = Math.max(1, ...counts, ...followers);
   const start = kubectl(["scale", "statefulset", release, `--replicas=${count}`]);
   const stayOnRaft = [

@@ -29,6 +29,7 @@ import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine.ts";
 import { expectedRollbackSeconds } from "../../run/expectedOutage.ts";
 import { amount } from "../../text/text.ts";
 import { pulumi as pulumiCommand } from "../../config/commands.ts";
+import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -59,7 +60,7 @@ export const rollbackTrial: Step<"rollback-trial", typeof READS, Facts<"rollback
   async observe(ctx): Promise<Observation<"rollback-trial">> {
     const raft = await servingRaft(ctx);
     if (raft !== undefined) return "state" in raft ? raft : { state: "todo", observed: {} };
-    const done = await ctx.journal.done("rollback-trial");
+    const done = await resultOf(ctx, "rollback-trial");
     return { state: "done", observed: done?.observed ?? { note: NOT_SERVING } };
   },
 
@@ -72,7 +73,7 @@ export const rollbackTrial: Step<"rollback-trial", typeof READS, Facts<"rollback
       readServerState(ctx),
     ]);
     const tried = await tryAndCompare(ctx, { leader: raft.bao, quiet, size, node: pod0?.spec?.nodeName });
-    const seconds = expectedRollbackSeconds(await ctx.journal.entries(), {}, tried.extractMs);
+    const seconds = expectedRollbackSeconds(await readState(ctx), {}, tried.extractMs);
     if (tried.extractMs !== undefined)
       ctx.log(
         `by this trial, the outage will last about ${seconds} s, plus the time of your hooks and init containers`,
@@ -103,7 +104,7 @@ export async function assertReadyToKeepWrites(ctx: Context): Promise<void> {
       ],
     );
   }
-  const done = await ctx.journal.done("rollback-trial");
+  const done = await resultOf(ctx, "rollback-trial");
   if (done?.holder !== ctx.lease.holder) {
     ctx.log("the trial of the rollback was done by an earlier run, and is repeated");
     await repeatStep(ctx, rollbackTrial);
@@ -120,7 +121,7 @@ export async function tryStoppedStore(
   ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
   node: string | undefined,
 ): Promise<void> {
-  const counted = (await ctx.journal.done("rollback-trial")) ?? (await ctx.journal.done("file-copy"));
+  const counted = (await resultOf(ctx, "rollback-trial")) ?? (await resultOf(ctx, "file-copy"));
   const tried = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
   const observed: Facts<"rollback-trial"> = { ...tried, withoutMounts: true };
   await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });

@@ -2,16 +2,15 @@
 // Before: the old Helm values are applied, and the StatefulSet has one replica.
 // After: openbao-0 is unsealed on file storage, and has the same cluster id as before the migration. The
 // Service routes to it.
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step.ts";
 import { ensureUnsealed } from "../../server/unseal/unseal.ts";
 import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { writingIssuers } from "../issuer/writeIssuers.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
-import { phaseOf } from "../../run/state/deriveState.ts";
 import { waitForServices } from "../../server/endpoints.ts";
 import { endBackOff } from "../../server/podControl.ts";
+import { readState, resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -31,13 +30,13 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
     const { status0, pod0, isMigrated, release } = await readServerState(ctx);
     if (status0?.storageType === "file" && status0.initialized && !status0.sealed) {
       // A server that was unsealed without this step still has to be verified.
-      const isUnverified = isPaused(release) && phaseOf(await ctx.journal.entries()).outage !== undefined;
+      const isUnverified = isPaused(release) && (await readState(ctx)).outage !== undefined;
       return { state: isUnverified ? "todo" : "done", observed: { clusterId: status0.clusterId } };
     }
     if (
       status0?.storageType === "file" &&
       !status0.initialized &&
-      !rollbackState(await ctx.journal.entries()).underWay
+      !(await readState(ctx)).rollback.isUnderWay
     )
       return { state: "done", observed: { note: "the file storage is empty, and no rollback has begun" } };
     if (isMigrated) {
@@ -76,7 +75,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
     const pod = `${ctx.input.release}-0`;
     await waitUntilActive(ctx, pod);
     const status = await waitForSealStatus(ctx, pod);
-    const before = (await ctx.journal.done("inventory-cutover"))?.observed.clusterId;
+    const before = (await resultOf(ctx, "inventory-cutover"))?.observed.clusterId;
     if (typeof before === "string" && status.clusterId !== before) {
       throw new Refused(
         `the cluster id is ${status.clusterId}, but was ${before} before the migration: this is another store. The release stays paused. Check the volume data-${pod} before anything writes to it`,

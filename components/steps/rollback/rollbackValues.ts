@@ -17,12 +17,11 @@ import {
   runByHand,
 } from "../../run/step.ts";
 import { setGuard } from "../../server/volumeGuard.ts";
-import { isEntryOf } from "../../cluster/journal.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl, docsPath } from "../../config/commands.ts";
 import { scale, stopServer } from "../../server/podControl.ts";
-import { rollbackState } from "../../run/state/rollbackProgress.ts";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
+import { readState, resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -43,7 +42,7 @@ export const rollbackValues: Step<"rollback-values"> = {
     const isRestored = !current.valuesSelectRaft && replicas > 0 && !leftOpen && applied;
     const { fault } = await readLiveServer(ctx.kube, ctx.input);
     // Once the release is resumed, a chart that no longer fits the server is not the rollback's to correct.
-    const isOver = !isPaused(current.release) && !rollbackState(await ctx.journal.entries()).underWay;
+    const isOver = !isPaused(current.release) && !(await readState(ctx)).rollback.isUnderWay;
     if (isRestored && (fault === undefined || isOver) && !(await isGuardLeft(ctx, current))) {
       return { state: "done", observed: { rendered: "file", replicas } };
     }
@@ -63,7 +62,7 @@ export const rollbackValues: Step<"rollback-values"> = {
         remedy: `Restore the old Helm values by hand, as ${docsPath("rollback.md#by-hand")} describes.`,
       };
     }
-    if (current.status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {
+    if (current.status0?.storageType !== "file" && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -114,9 +113,6 @@ async function hasStartedWrongly(ctx: StepContext): Promise<boolean> {
 /** Returns true if step stop may have set the guard, which stays when the values for Raft are taken back. */
 async function isGuardLeft({ journal }: StepContext, { release, status0 }: ServerState): Promise<boolean> {
   if (!isPaused(release) || status0?.storageType !== "file") return false;
-  const entries = await journal.entries();
-  const since = entries.slice(
-    entries.findLastIndex(isEntryOf(["rollback-swap", "rollback-values"], "done")) + 1,
-  );
-  return since.some(isEntryOf("stop", "act"));
+  const { step, after } = await readState({ journal });
+  return after(step(["rollback-swap", "rollback-values"]).result).step("stop").hasStarted;
 }

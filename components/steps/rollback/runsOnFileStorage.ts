@@ -2,6 +2,7 @@ import type { StepContext } from "../../run/step.ts";
 import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
 import type { ServerState } from "../../server/serverState.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 /**
  * Returns true if the server runs on file storage, or is starting and can only start on file storage. The
@@ -13,6 +14,6 @@ export async function runsOnFileStorage(ctx: StepContext, current: ServerState):
     return false;
   // With OnDelete, the pod keeps an image that the StatefulSet no longer has.
   if (isAfterFileStorage(serverTag(current.pod0))) return false;
-  if ((await ctx.journal.done("rollback-swap")) === undefined) return false;
+  if ((await resultOf(ctx, "rollback-swap")) === undefined) return false;
   return (await readLiveServer(ctx.kube, ctx.input)).fault === undefined;
 }

@@ -17,6 +17,7 @@ import { stopFollowerPods, scale } from "../../server/podControl.ts";
 import { refuseLosingEdits } from "../editGuard.ts";
 import { replicaValues } from "../../chart/modes.ts";
 import { VALUES } from "../../chart/values.ts";
+import { readState } from "../../run/state/readState.ts";
 
 const ONE_REPLICA = replicaValues(1);
 
@@ -68,7 +69,7 @@ async function applyOneReplica(ctx: StepContext<"discardEdits">): Promise<void> 
   const delivery = deliveryOf(ctx.input);
   await pauseIfLeftResumed(ctx);
   const current = await readServerState(ctx);
-  const added = addedServiceValues(await ctx.journal.entries());
+  const added = addedServiceValues(await readState(ctx));
   if (added.length > 0 || wantedReplicas(current.release) !== 1 || !delivery.isApplied(current.release)) {
     await refuseLosingEdits(ctx);
     // If the layers of Helm values are ConfigMaps, the layer with the replica count would override the value
@@ -84,7 +85,7 @@ async function applyOneReplica(ctx: StepContext<"discardEdits">): Promise<void> 
 
 async function askForOneReplica(ctx: StepContext<"valuesFile">): Promise<void> {
   if ((await replicasNow(ctx)) === 1) return;
-  const added = addedServiceValues(await ctx.journal.entries());
+  const added = addedServiceValues(await readState(ctx));
   await showValues(
     ctx,
     `${ctx.input.release}-0 is available, and no longer needs the other nodes.`,

@@ -3,7 +3,6 @@
 // After: the server differs from the inventory "cutover" only in ways that ordinary client activity explains. In a
 // strict comparison, every item still exists, unchanged or in a newer version. The leader serves every mount that worked
 // before.
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { Facts, Step, StepContext } from "../../run/step.ts";
 import { withLeaderOnly } from "../../server/leaderOnly.ts";
 import { podNames, readServerState } from "../../server/serverState.ts";
@@ -13,6 +12,7 @@ import { compareStep } from "../inventorySteps.ts";
 import { requireWorkingLeader } from "../mountVerdict.ts";
 import { handOver } from "./handOver.ts";
 import { onlyBeforeLanding } from "./onlyBeforeLanding.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -44,8 +44,7 @@ export const compareRestarted = onlyBeforeLanding<
  */
 async function repeatFailover(ctx: StepContext<"accepted">): Promise<void> {
   const { deadOn, deadMounts = [] } =
-    (await ctx.journal.entries())
-      .filter(isEntryOf("compare-restarted", "refused"))
+    (await readState(ctx)).step("compare-restarted").refusals
       .findLast(({ observed }) => observed.deadOn !== undefined)?.observed ?? {};
   if (deadMounts.every((id) => ctx.input.accepted?.includes(id))) return;
   const pods = podNames((await readServerState(ctx)).statefulSet);

@@ -5,6 +5,7 @@ import type { KubeObject } from "../../cluster/kubeObject.ts";
 import { clean } from "../../text/text.ts";
 import type { Step, StepContext, Facts, Observation } from "../../run/step.ts";
 import { until } from "../../run/until.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -43,7 +44,7 @@ export const externalSecrets: Step<"external-secrets", typeof READS, Statuses> =
 
   async observe(ctx): Promise<Observation<"external-secrets">> {
     const samples = configuredSecrets(ctx);
-    const done = await ctx.journal.done("external-secrets");
+    const done = await resultOf(ctx, "external-secrets");
     const read = done?.observed.refreshed;
     if (done !== undefined && samples.every((one) => Array.isArray(read) && read.includes(nameOf(one))))
       return { state: "done", observed: done.observed };

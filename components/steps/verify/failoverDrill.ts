@@ -17,6 +17,7 @@ import { SKIPPED } from "../../run/stepEvents.ts";
 import { requireWorkingLeader } from "../mountVerdict.ts";
 import { handOver } from "./handOver.ts";
 import { moveClientsToLeader } from "./moveClientsToLeader.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -46,7 +47,7 @@ export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"failover-drill">> {
-    const done = await ctx.journal.done("failover-drill");
+    const done = await resultOf(ctx, "failover-drill");
     // Run the test again if it was skipped for a single node, and followers have been added since.
     const hasGrown = done?.observed.voters === 1 && ctx.input.replicas > 1;
     if (done !== undefined && !hasGrown) return { state: "done", observed: done.observed };

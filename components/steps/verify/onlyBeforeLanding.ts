@@ -1,5 +1,6 @@
 import { hasResumed } from "../../release/pause/pauseRecord.ts";
 import type { AnyContext, Observation, Step } from "../../run/step.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 const NOTE = "stage land has already made the migration permanent, so this test is left out";
 
@@ -12,7 +13,7 @@ export function onlyBeforeLanding<Test extends Step>(step: Test): Test {
   return {
     ...step,
     async observe(ctx: AnyContext): Promise<Observation> {
-      const isTooLate = (await ctx.journal.done(step.id)) === undefined && (await hasResumed(ctx));
+      const isTooLate = (await resultOf(ctx, step.id)) === undefined && (await hasResumed(ctx));
       return isTooLate ? { state: "done", observed: { note: NOTE } } : step.observe(ctx);
     },
   };

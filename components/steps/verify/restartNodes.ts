@@ -5,13 +5,13 @@
 // and not even that if the snapshot drill needs the last round. A pod with an outdated pod template or config is
 // always restarted. The journal records why the other nodes were not restarted. After stage land,
 // the step runs only for followers that were added to a single node.
-import { isEntryOf } from "../../cluster/journal.ts";
 import type { StepContext } from "../../run/step.ts";
 import { plannedRestarts, WHY_NOT_RESTARTED } from "../../run/unsealRounds.ts";
 import { readUnsealMethod } from "../../server/unseal/unseal.ts";
 import { restartStep, type FewerRestarts } from "../restartStep.ts";
 import { onlyBeforeLanding } from "./onlyBeforeLanding.ts";
 import { spareRestartedFollowers } from "./restartedFollowers.ts";
+import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -29,10 +29,10 @@ export const restartNodes = onlyBeforeLanding(
 /** Limits the restarts if each of them needs the key holders, and the journal has the proofs that replace them. */
 async function spareKeyHolders(ctx: StepContext): Promise<FewerRestarts | undefined> {
   if ((await readUnsealMethod(ctx)) !== "people") return undefined;
-  const entries = await ctx.journal.entries();
-  const pods = plannedRestarts(ctx.input, entries);
-  const wasTried = entries.some(isEntryOf(["trial", "trial-cutover"], "done"));
-  const hasFailedOver = entries.findLast(isEntryOf("failover-drill", "done"))?.observed.to !== undefined;
+  const migration = await readState(ctx);
+  const pods = plannedRestarts(ctx.input, migration);
+  const wasTried = migration.step(["trial", "trial-cutover"]).isDone;
+  const hasFailedOver = migration.step("failover-drill").result?.observed.to !== undefined;
   if (pods.length === ctx.input.replicas || !wasTried || !hasFailedOver) return undefined;
   return { pods, why: WHY_NOT_RESTARTED };
 }

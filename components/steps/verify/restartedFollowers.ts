@@ -1,7 +1,7 @@
-import { lastDone } from "../../cluster/journal.ts";
 import type { StepContext } from "../../run/step.ts";
 import { podUids } from "../../server/serverPods.ts";
 import type { FewerRestarts } from "../restartStep.ts";
+import { readState } from "../../run/state/readState.ts";
 
 const WHY = "An earlier step has already tested a restart of each node that was left out";
 
@@ -10,11 +10,11 @@ const WHY = "An earlier step has already tested a restart of each node that was 
  * undefined if there is no such node.
  */
 export async function spareRestartedFollowers(ctx: StepContext): Promise<FewerRestarts | undefined> {
-  const [entries, now] = await Promise.all([ctx.journal.entries(), podUids(ctx)]);
+  const [migration, now] = await Promise.all([readState(ctx), podUids(ctx)]);
   const followers = Array.from({ length: ctx.input.replicas - 1 }, (_, at) =>
-    lastDone<`follower-${number}`>(entries, `follower-${at + 1}`),
+    migration.step<`follower-${number}`>(`follower-${at + 1}`).result,
   );
-  const tested = [...followers, lastDone(entries, "failover-drill")].map(
+  const tested = [...followers, migration.step("failover-drill").result].map(
     (entry) => entry?.observed.restartedPods ?? {},
   );
   const pods = [...now].flatMap(([pod, identity]) =>

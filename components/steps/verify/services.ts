@@ -12,6 +12,7 @@ import { until } from "../../run/until.ts";
 import { activeService } from "../../chart/objects.ts";
 import { VALUES } from "../../chart/values.ts";
 import { exposureOf } from "../../cluster/exposure.ts";
+import { resultOf } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -33,7 +34,7 @@ export const services: Step<"services", [], Facts<"services">> = {
   reads: [],
 
   async observe(ctx): Promise<Observation<"services">> {
-    const done = await ctx.journal.done("services");
+    const done = await resultOf(ctx, "services");
     // The user may have raised `replicas` since this step was done.
     const { replicas } = ctx.input;
     return done !== undefined && (done.observed.replicas ?? replicas) === replicas

@@ -26,7 +26,7 @@ const text = (journal: readonly JournalEntry[] = JOURNAL, shared: PullRequest["s
     replicas: 3,
     themes: ["feat(openbao): ask for 3 replicas", "feat(openbao): run on Raft with 3 nodes"],
     files: ["k8s/vars.yaml"],
-    journal,
+    journal: recordsOf(journal),
     shared,
   });
 
@@ -47,7 +47,7 @@ describe("the text for the pull request", () => {
       release: "openbao",
       namespace: "vault",
       replicas: 3,
-      journal: [],
+      journal: recordsOf([]),
       ...names,
     });
     for (const part of [

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { Journal, JOURNAL_NAME, readJournal, isEntryOf, lastDone } from "../../../components/cluster/journal.ts";
+import { Journal, JOURNAL_NAME, readJournal, isEntryOf } from "../../../components/cluster/journal.ts";
 import { KubeError } from "../../../components/cluster/kubeClient.ts";
 import { programVersion } from "../../../components/config/programVersion.ts";
 import { FakeKube } from "../../support/fakes/fakeKube.ts";
 import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import { recordsOf } from "../../../components/cluster/stepRecords.ts";
+import { resultOf } from "../../../components/run/state/readState.ts";
 
 const MAPS = "/api/v1/namespaces/openbao/configmaps";
 const PATH = `${MAPS}/${JOURNAL_NAME}`;
@@ -20,11 +22,11 @@ describe("the journal", () => {
     await journal.append({ step: "stop", beat: "done", observed: { replicas: 0 } });
     await journal.append({ step: "stop", beat: "act", observed: { node: "a" } });
     const entries = await journal.entries();
-    assert.equal(lastDone(entries, "stop")?.observed.replicas, 0);
+    assert.equal(recordsOf(entries).step("stop").result?.observed.replicas, 0);
     // @ts-expect-error a field of another step
-    assert.equal(lastDone(entries, "stop")?.observed.opener, undefined);
+    assert.equal(recordsOf(entries).step("stop").result?.observed.opener, undefined);
     // @ts-expect-error no such step
-    assert.equal(lastDone(entries, "stopp"), undefined);
+    assert.equal(recordsOf(entries).step("stopp").result, undefined);
   });
 
   it("caches what it has read only for the configured time", async () => {
@@ -77,10 +79,10 @@ describe("the journal", () => {
     const journal = journalOf(new FakeKube());
     for (const n of [1, 2]) await journal.append({ step: "carry", beat: "done", observed: { n } });
     await journal.append({ step: "carry", beat: "failed", observed: { n: 3 } });
-    const done = await journal.done("carry");
+    const done = await resultOf({ journal }, "carry");
     assert.deepEqual([done?.holder, done?.observed], ["ann", { n: 2 }]);
     assert.ok(Math.abs(Date.now() - Date.parse(done?.time ?? "")) < 60_000);
-    assert.equal(await journal.done("flip"), undefined);
+    assert.equal(await resultOf({ journal }, "flip"), undefined);
   });
 
   it("records the program's version, and can append to older entries that have no version", async () => {
@@ -130,7 +132,7 @@ describe("the journal", () => {
     const bytes = Object.entries(data).reduce((sum, [key, value]) => sum + key.length + value.length, 0);
     assert.ok(bytes < 900_000, `${bytes} bytes`);
     // Entries on which steps depend are never dropped. Among the failures, the newest are kept.
-    assert.deepEqual((await journal.done("stop"))?.observed, { kept: true });
+    assert.deepEqual((await resultOf({ journal }, "stop"))?.observed, { kept: true });
     const refused = (await journal.entries()).find(({ beat }) => beat === "refused");
     assert.deepEqual(refused?.observed, { pausedAgain: true });
     const newest = (await journal.entries()).findLast(isEntryOf("carry"));
@@ -162,14 +164,14 @@ describe("the journal after a rollback (F68)", () => {
   it("no longer counts a step as done that was done before the rollback", async () => {
     const fixture = await new StepFixture("x").done("carry");
     await fixture.done("rollback-resume");
-    assert.equal(await fixture.context.journal.done("carry"), undefined);
+    assert.equal(await resultOf(fixture.context, "carry"), undefined);
     await fixture.done("carry");
-    assert.notEqual(await fixture.context.journal.done("carry"), undefined);
+    assert.notEqual(await resultOf(fixture.context, "carry"), undefined);
   });
 
   it("still counts earlier steps as done while the rollback has not finished", async () => {
     const fixture = await new StepFixture("x").done("carry");
     await fixture.wrote("rollback-resume", "act");
-    assert.notEqual(await fixture.context.journal.done("carry"), undefined);
+    assert.notEqual(await resultOf(fixture.context, "carry"), undefined);
   });
 });

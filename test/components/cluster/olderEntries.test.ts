@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
-import { hasReported, refusalIn } from "../../../components/cluster/olderEntries.ts";
 import { verifiedByAct, type Step } from "../../../components/run/step.ts";
-import { driftFacts, driftMessage } from "../../../components/steps/land/drift.ts";
+import { driftFacts, driftMessage, blockingDrifts } from "../../../components/steps/land/drift.ts";
 import { runWithNext } from "../../../components/steps/runStep.ts";
 import { StepFixture } from "../../support/fixtures/stepContext.ts";
+import type { JournalEntry } from "../../../components/cluster/journal.ts";
+import { withTodaysFields } from "../../../components/cluster/olderEntries.ts";
+import type { EveryStep } from "../../../components/cluster/stepFacts.ts";
+import { deriveState } from "../../../components/run/state/deriveState.ts";
 
 const DRIFTS = [
   { part: "objects", object: "Service openbao", field: "spec.type", how: "different" },
@@ -38,9 +41,10 @@ async function journalEntry(why: string, facts: object) {
 }
 
 describe("the facts that are read from a refusal in the journal", () => {
-  const factsOf = (entry: Parameters<typeof refusalIn>[0]) => {
-    const { hazard, podsChanged = false, chartChanged = false } = refusalIn(entry);
-    return [hazard, podsChanged, chartChanged, hasReported(entry, DRIFTS[0])];
+  const factsOf = (stored: JournalEntry) => {
+    const entry = withTodaysFields(stored);
+    const { hazard, podsChanged = false, chartChanged = false }: EveryStep = entry.observed;
+    return [hazard, podsChanged, chartChanged, blockingDrifts([DRIFTS[0]], deriveState([entry])).length === 0];
   };
 
   it("come from the entry's stored fields, and not from the wording of its message", async () => {

@@ -8,6 +8,7 @@ import { COPYING_BAO, JobScript, toolsOf, type Tools } from "../../support/jobSc
 import { jobsEnd } from "../../support/fakes/jobsEnd.ts";
 import { StepFixture } from "../../support/fixtures/stepContext.ts";
 import { needs } from "../../support/needs.ts";
+import { resultOf } from "../../../components/run/state/readState.ts";
 
 type Name = ConstructorParameters<typeof JobScript>[0];
 const KEEP = ".openbao-raft-migration";
@@ -142,6 +143,6 @@ needs("Linux").describe("a copy whose verification is incomplete (hazards F18, I
         jobsEnd(fixture, 0, { entries: 0, bytes: 0, zeroByte: 0, temp: 0 }).run(step),
         code,
       );
-      assert.equal(await fixture.context.journal.done(step.id), undefined);
+      assert.equal(await resultOf(fixture.context, step.id), undefined);
     });
 });

@@ -3,6 +3,7 @@ import type { JournalEntry } from "../../../components/cluster/journal.ts";
 import { MIGRATION_METHODS } from "../../../components/config/migrationMethod.ts";
 import { planSteps } from "../../../components/run/plan.ts";
 import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds.ts";
+import { deriveState } from "../../../components/run/state/deriveState.ts";
 
 const THREE: RoundSettings = { release: "bao", replicas: 3, method: MIGRATION_METHODS.migrate };
 const UNTIL_VERIFY = ["trial.1", "trial.2", "unseal-0.0", "follower-1.1", "follower-2.2"];
@@ -12,7 +13,7 @@ function done(step: string, observed: object = {}): JournalEntry {
 }
 
 function ids(settings: Partial<RoundSettings>, journal: readonly JournalEntry[] = []): string[] {
-  return plannedRounds({ ...THREE, ...settings }, journal).map(({ id }) => id);
+  return plannedRounds({ ...THREE, ...settings }, deriveState(journal)).map(({ id }) => id);
 }
 
 describe("the planned rounds in which key holders unseal a server", () => {
@@ -43,7 +44,7 @@ describe("the planned rounds in which key holders unseal a server", () => {
   it("each have a distinct description, and belong to a step and stage of the plan", () => {
     for (const path of [MIGRATION_METHODS.migrate, MIGRATION_METHODS.none])
       for (const replicas of [1, 3, 7]) {
-        const rounds = plannedRounds({ ...THREE, method: path, replicas, hasSnapshotDrill: true }, []);
+        const rounds = plannedRounds({ ...THREE, method: path, replicas, hasSnapshotDrill: true }, deriveState([]));
         const stages = new Map(planSteps(replicas, path).map(({ id, stage }) => [id, stage]));
         assert.equal(new Set(rounds.map(({ purpose }) => purpose)).size, rounds.length);
         for (const { step, stage } of rounds) assert.equal(stages.get(step), stage, step);
@@ -54,7 +55,7 @@ describe("the planned rounds in which key holders unseal a server", () => {
     const journal = [done("trial"), done("unseal-0"), done("follower-1")];
     assert.deepEqual(ids({}, journal), ids({}));
     assert.deepEqual(
-      remainingRounds(THREE, journal).map(({ id }) => id),
+      remainingRounds(THREE, deriveState(journal)).map(({ id }) => id),
       ["follower-2.2", "restart-nodes.0"],
     );
   });

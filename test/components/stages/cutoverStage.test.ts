@@ -6,11 +6,12 @@ import { readLiveConfig } from "../../../components/stages/liveConfig.ts";
 import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture.ts";
 import { withJournal } from "../../support/fixtures/movedStates.ts";
 import { recordResources } from "../../support/program/recordResources.ts";
+import { deriveState } from "../../../components/run/state/deriveState.ts";
 
 describe("the Helm values of stage cutover", () => {
   it("include the entry size limit and cache setting that earlier steps of the same run have found necessary (I13, F118)", async () => {
     const [fixture, config] = [standaloneFixture(), configOf({ stage: "cutover" })];
-    const live = await readLiveConfig(fixture.kube, config, []);
+    const live = await readLiveConfig(fixture.kube, config, deriveState([]));
     assert.doesNotMatch(JSON.stringify(live.raftConfig), /max_entry_size/);
     withJournal(fixture, [
       ["inventory-backup", "done", { affected: { "transit-cache": { count: 1, mounts: ["t/"] } } }],

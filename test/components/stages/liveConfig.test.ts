@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { parseConfig } from "../../../config.ts";
 import type { KubeClient } from "../../../components/cluster/kubeClient.ts";
 import { readLiveConfig } from "../../../components/stages/liveConfig.ts";
+import { deriveState } from "../../../components/run/state/deriveState.ts";
 
 const STORAGE = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
 const audit = (type: string, options: string) =>
@@ -21,7 +22,7 @@ async function isSecret(config: string | object): Promise<boolean> {
   } as unknown as KubeClient;
   const parsed = parseConfig({ stage: "cutover" });
   assert.ok(parsed.ok, JSON.stringify(parsed));
-  const { raftConfig } = await readLiveConfig(kube, parsed.config, []);
+  const { raftConfig } = await readLiveConfig(kube, parsed.config, deriveState([]));
   assert.ok(raftConfig !== undefined);
   return pulumi.Output.isInstance(raftConfig) && pulumi.isSecret(raftConfig);
 }

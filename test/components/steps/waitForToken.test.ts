@@ -13,6 +13,8 @@ import { keyFileWith } from "../../support/fixtures/keyFiles.ts";
 import { pausedOnRaft } from "../../support/fixtures/stepContext.ts";
 import { printed } from "../../support/printed.ts";
 import { refuses, rejection } from "../../support/refuses.ts";
+import { resultOf } from "../../../components/run/state/readState.ts";
+import { deriveState } from "../../../components/run/state/deriveState.ts";
 
 const OWN_TOKEN = "s.colleagueColleague0000001";
 
@@ -36,8 +38,8 @@ describe("if the run that ends the outage has no valid token,", () => {
         const error = await rejection(run(settings()));
         assert.ok(error instanceof StillWaiting, String(error));
         assert.match(printed(error), /^OpenBao is available.*\nLog in/);
-        assert.equal(await context.journal.done(step.id), undefined);
-        assert.equal(openRequest(await context.journal.entries())?.asked, "token");
+        assert.equal(await resultOf(context, step.id), undefined);
+        assert.equal(openRequest(deriveState(await context.journal.entries()))?.asked, "token");
         const { observed } = await run({ tokenFile: keyFileWith(OWN_TOKEN) });
         // The digests of the values open only with the first token.
         assert.partialDeepStrictEqual(observed, { wasLocked: true, lost: 0, regressed: 0, decrypted: 1 });

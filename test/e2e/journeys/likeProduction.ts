@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { lastDone, readJournal } from "../../../components/cluster/journal.ts";
+import { readJournal } from "../../../components/cluster/journal.ts";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
 import { VERBOSE } from "../../../components/gate/report.ts";
 import { filesWith, encodingsOf, textsWith } from "../../../rehearsal/claims/leaks/leakScan.ts";
@@ -26,6 +26,7 @@ import {
 } from "../../support/onCluster/productionServer.ts";
 import { LIGHT_LOAD } from "../../../rehearsal/load/clientLoad.ts";
 import { assertEveryClaimHolds } from "../../support/onCluster/rehearsedRun.ts";
+import { recordsOf } from "../../../components/cluster/stepRecords.ts";
 
 const COLLECTIONS = [
   ...["secrets", "configmaps", "pods", "services", "events"].map((plural) => ["/api/v1", plural]),
@@ -128,7 +129,7 @@ export function likeProduction(): void {
   it("has run every step of production, including both backups that init has configured", async () => {
     const journal = await readJournal(kube!, SOURCE_NAMESPACE);
     for (const step of ["backup-file", "snapshot-drill"] as const)
-      assert.match(String(lastDone(journal, step)?.observed.sha256), /^[0-9a-f]{64}$/, step);
+      assert.match(String(recordsOf(journal).step(step).result?.observed.sha256), /^[0-9a-f]{64}$/, step);
     const { like } = JSON.parse(readFileSync(join(runDir, "report.json"), "utf8")) as RunReport;
     assert.deepEqual(
       like?.notRehearsed.filter((line) => line.startsWith("step ")),

@@ -1,4 +1,3 @@
-import { lastDone } from "../../../cluster/journal.ts";
 import { describeExpectedOutage, expectedOutageSeconds, measuredStore } from "../../../run/expectedOutage.ts";
 import {
   fail,
@@ -20,6 +19,7 @@ import type { ClusterState } from "../../read/clusterState.ts";
 import { bao, docsPath, removeConfig } from "../../../config/commands.ts";
 import { waive } from "../../waivers.ts";
 import { startDelays } from "../../derived/startDelays.ts";
+import { recordsOf } from "../../../cluster/stepRecords.ts";
 
 /** Maximum age of the copy that stage backup made. An older copy lacks more than two days of writes. */
 const COPY_HOURS = 48;
@@ -180,7 +180,7 @@ export const backupChecks: readonly Check[] = [
       const expected = `a backup copy that is not empty and at most ${COPY_HOURS} hours old`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       return judgeObserved(state.journal, expected, (entries) => {
-        const copy = lastDone(entries, "file-copy");
+        const copy = recordsOf(entries).step("file-copy").result;
         if (copy === undefined) return notApplicable("stage backup has not made the copy yet");
         const { entries: count, bytes } = copy.observed;
         if (!(Number(count) > 0 && Number(bytes) > 0))
@@ -209,7 +209,7 @@ export const backupChecks: readonly Check[] = [
       if (!state.method.fromFileStorage)
         return notApplicable("the outage is only estimated for a migration that copies file storage");
       return judgeObserved(state.journal, expected, (entries) => {
-        const store = measuredStore(entries);
+        const store = measuredStore(recordsOf(entries));
         if (store === undefined) return notApplicable("stage backup has not counted the entries yet");
         const delays = startDelays(state);
         const seconds = expectedOutageSeconds(store, delays);

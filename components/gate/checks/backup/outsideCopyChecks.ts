@@ -1,13 +1,11 @@
-import { lastDone } from "../../../cluster/journal.ts";
 import { reaches } from "../../../config/configSchema.ts";
 import { lastVerifiedSnapshot } from "../../../run/provedSnapshot.ts";
 import { BACKUP_FILE_CHECK } from "../../derived/defaultBackup.ts";
-import { hasLeftOldStore } from "../../derived/progress.ts";
-import { valueOr } from "../../read/observed.ts";
+import { hasLeftOldStore, migrationIn } from "../../derived/progress.ts";
 import { fail, judgeObserved, notApplicable, pass, type Check } from "../check.ts";
 import { setConfig } from "../../../config/commands.ts";
 import { askToSet } from "../../../config/remedy.ts";
-import { isDone, phaseOf } from "../../../run/state/deriveState.ts";
+import { isDone } from "../../../run/state/migrationState.ts";
 
 /** Checks that a backup exists outside the cluster's volumes, both before and after the migration. */
 export const outsideCopyChecks: readonly Check[] = [
@@ -26,7 +24,7 @@ export const outsideCopyChecks: readonly Check[] = [
       if (!state.method.fromFileStorage)
         return notApplicable("this migration method makes no copy on the volume");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
-      const file = backup?.file ?? lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;
+      const file = backup?.file ?? migrationIn(state).step("backup-file").result?.observed.file;
       if (file !== undefined) return pass(file, expected);
       return fail("the copy that stage backup makes is stored only on the server's own volume", expected);
     },
@@ -75,11 +73,11 @@ export const outsideCopyChecks: readonly Check[] = [
     examines: "the config key backup.snapshotFile and the journal, before stage land and before the cleanup",
     judge: (state, { stage, cleanup, backup }) => {
       const expected = "a Raft snapshot that was restored successfully in a test";
-      const journal = valueOr(state.journal, []);
-      const lands = reaches(stage, "land") && !isDone(phaseOf(journal).completed, "land");
-      const cleans = cleanup !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
+      const migration = migrationIn(state);
+      const lands = reaches(stage, "land") && !isDone(migration.recorded.completed, "land");
+      const cleans = cleanup !== undefined && !migration.step("cleanup-file-data").isDone;
       if (!lands && !cleans) return notApplicable("this run includes neither stage land nor the cleanup");
-      const proved = lastVerifiedSnapshot(journal);
+      const proved = lastVerifiedSnapshot(migration);
       if (proved !== undefined) return pass(`${proved.observed.file}, tested at ${proved.time}`, expected);
       if (backup?.snapshotFile !== undefined)
         return pass("stage verify will save a snapshot first", expected);

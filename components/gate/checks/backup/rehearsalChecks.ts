@@ -1,4 +1,3 @@
-import { isEntryOf, type JournalEntry } from "../../../cluster/journal.ts";
 import { STAGES, type MigrationConfig, reaches, type Stage } from "../../../config/configSchema.ts";
 import { type Evidence, passedId } from "../../../run/evidence/evidence.ts";
 import { planDifferences, planDigest } from "../../../run/evidence/planDigest.ts";
@@ -17,18 +16,14 @@ import {
 import { timeOf } from "../../../cluster/fields.ts";
 import { valueOr } from "../../read/observed.ts";
 import { chartOfRange, planPartsOf, unresolved } from "../../derived/planParts.ts";
-import {
-  cutoverIsUnderWay,
-  isDataMigrated,
-  isDone,
-  observedStage,
-  replicasAreUnderWay,
-} from "../../derived/progress.ts";
+import { cutoverIsUnderWay, isDataMigrated, observedStage, replicasAreUnderWay, migrationIn, recordsIn } from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { docsPath, own, removeConfig } from "../../../config/commands.ts";
 import { waive } from "../../waivers.ts";
 import { rehearsesHarden } from "../../derived/rehearsableHarden.ts";
 import { unsealMethodIn } from "../../derived/seal.ts";
+import { isDone } from "../../../run/state/migrationState.ts";
+import type { StepEntry } from "../../../cluster/stepRecords.ts";
 
 const HOUR_MS = 3_600_000;
 /** How far the clocks of the rehearsal's machine and this machine may differ (F60). */
@@ -62,7 +57,7 @@ export const rehearsalChecks: readonly Check[] = [
         if (hasWrittenToGit(state))
           return notApplicable("stage land has written its changes to Git, and they wait to be merged");
         // If no policy blocks the ports, stage network looks done even though nothing has run yet.
-        const hasRun = isDataMigrated(state) || valueOr(state.journal, []).length > 0;
+        const hasRun = isDataMigrated(state) || migrationIn(state).count > 0;
         const observed = hasRun ? observedStage(state) : "none";
         const remaining = STAGES.filter((stage) => reaches(config.stage, stage) && !isDone(observed, stage));
         if (remaining.length === 0) return notApplicable(`stage ${config.stage} is done`);
@@ -115,10 +110,9 @@ export function rehearsedStages(state: ClusterState, config: MigrationConfig): S
 function acceptedEarlier(state: ClusterState, config: MigrationConfig): Stage[] {
   if (!isDataMigrated(state)) return [];
   const digest = planDigest(planPartsOf(state, config));
-  const journal = valueOr(state.journal, []);
-  const recorded = journal
-    .filter(isEntryOf(STAGES.map(passedId), "done", "found"))
-    .flatMap((entry: JournalEntry<`passed-${Stage}`>) => {
+  const migration = migrationIn(state);
+  const recorded = migration.step(STAGES.map(passedId)).outcomes
+    .flatMap((entry: StepEntry<`passed-${Stage}`>) => {
       const { rehearsed } = entry.observed;
       return rehearsed?.planDigest === digest ? rehearsed.stages : [];
     });
@@ -126,7 +120,7 @@ function acceptedEarlier(state: ClusterState, config: MigrationConfig): Stage[] 
 }
 
 function hasWrittenToGit({ journal }: ClusterState): boolean {
-  return valueOr(journal, []).some(isEntryOf("land-git", "done"));
+  return recordsIn(journal).step("land-git").isDone;
 }
 
 /**

@@ -19,6 +19,7 @@ import { docsPath, git, kubectl } from "../../../config/commands.ts";
 import { askToSet } from "../../../config/remedy.ts";
 import { hasLanded } from "../../derived/progress.ts";
 import { blockOnlyCutover } from "../git/dueCommits.ts";
+import { recordsOf } from "../../../cluster/stepRecords.ts";
 
 /** Checks for a concurrent run, the user's Kubernetes permissions, and the Git checkout. */
 export const accessChecks: readonly Check[] = [
@@ -65,7 +66,7 @@ export const accessChecks: readonly Check[] = [
     examines: "the journal, the ConfigMap in which this program records its steps",
     judge: ({ journal }) => {
       const expected = "a readable journal, or no journal yet";
-      return judgeObserved(journal, expected, (entries) => pass(amount(entries.length, "entry"), expected));
+      return judgeObserved(journal, expected, (entries) => pass(amount(recordsOf(entries).count, "entry"), expected));
     },
     remedy: [
       "The journal is a ConfigMap. Check that you may read it:",

@@ -1,4 +1,3 @@
-import { isEntryOf } from "../../../cluster/journal.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import {
   fail,
@@ -12,7 +11,7 @@ import {
   type Judgement,
 } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { isDataMigrated } from "../../derived/progress.ts";
+import { isDataMigrated, recordsIn } from "../../derived/progress.ts";
 import { claimNeeds, podNeeds, shortages, type Needs } from "../../../cluster/quota.ts";
 import type { AdmissionView } from "../../read/cluster/readAdmission.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
@@ -201,7 +200,7 @@ function judgeJobDryRuns(state: ClusterState, uses: readonly AdmissionView["use"
 }
 
 function isStepDone({ journal }: ClusterState, step: string): boolean {
-  return valueOr(journal, []).some(isEntryOf(step, "done"));
+  return recordsIn(journal).step(step).isDone;
 }
 
 /**

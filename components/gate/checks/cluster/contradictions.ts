@@ -1,7 +1,6 @@
 // The cutover builds the Raft server from three config keys that must not change until stage land. This file finds
 // those that now differ from what the cutover used, for example because a colleague continues with a new stack.
 // The config key `replicas` has a check of its own.
-import { lastDone } from "../../../cluster/journal.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import type { Delivery } from "../../../config/deliveryConfig.ts";
 import { MIGRATION_METHODS, type MethodName, type MigrationMethod } from "../../../config/migrationMethod.ts";
@@ -9,6 +8,7 @@ import { deliveryOf } from "../../../release/deliveryOf.ts";
 import { methodOfSteps, settingsOfPlan } from "../../derived/journalSettings.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { valueOr } from "../../read/observed.ts";
+import { migrationIn } from "../../derived/progress.ts";
 
 export interface Contradiction {
   /** The config key. `carry` selects the migration method. */
@@ -48,14 +48,14 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
  * cutover they come from the journal: from the steps that have run, and from the plan that the stage has recorded.
  */
 function cutoverSettings(state: ClusterState, release: string): CutoverSettings {
-  const journal = valueOr(state.journal, []);
+  const migration = migrationIn(state);
   const record = valueOr(state.settings, undefined);
   const stored =
     record?.coversCutover === true && record.settings.release === release ? record.settings : undefined;
-  const planned = settingsOfPlan(lastDone(journal, "passed-cutover"));
+  const planned = settingsOfPlan(migration.step("passed-cutover").result);
   const { delivery, performanceMultiplier } = stored ?? planned;
   return {
-    method: stored?.carry ?? methodOfSteps(journal) ?? planned.method,
+    method: stored?.carry ?? methodOfSteps(migration) ?? planned.method,
     delivery,
     performanceMultiplier,
   };

@@ -1,12 +1,9 @@
 // Tells which stage still has to commit, and from when on a finding about those commits blocks a run.
 import { posix } from "node:path";
 import { VALUES_KEYS, type SharedFile } from "../../../checkout/sharedFiles.ts";
-import { at } from "../../../cluster/fields.ts";
-import { isEntryOf, lastDone } from "../../../cluster/journal.ts";
 import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
-import { hasLanded, hasLeftOldStore, migrationHasBegun } from "../../derived/progress.ts";
+import { hasLanded, hasLeftOldStore, migrationHasBegun, migrationIn } from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
-import { valueOr } from "../../read/observed.ts";
 import type { SharingView } from "../../read/readSharing.ts";
 import { judgeObserved, notApplicable, type Judgement } from "../check.ts";
 
@@ -20,7 +17,7 @@ export function dueCommits(
 ): CommittingStage | undefined {
   if (!hasLanded(state)) return "land";
   const changesValues = stage === "harden" && (harden?.seal ?? harden?.shares) !== undefined;
-  const isDone = valueOr(state.journal, []).some(isEntryOf("seal-values", "done", "found"));
+  const isDone = migrationIn(state).step("seal-values").hasPassed;
   return changesValues && !isDone ? "harden" : undefined;
 }
 
@@ -58,10 +55,9 @@ export function awaitsMerge(
   stage: CommittingStage,
   shared: readonly CommittedFile[],
 ): boolean {
-  const journal = valueOr(state.journal, []);
-  if (stage === "harden")
-    return journal.some((entry) => at(entry, "observed", "merge", "stage") === "harden");
-  const { branch, files } = lastDone(journal, "land-git")?.observed ?? {};
+  const { step } = migrationIn(state);
+  if (stage === "harden") return step("seal-values").all.some(({ observed }) => observed.merge?.stage === "harden");
+  const { branch, files } = step("land-git").result?.observed ?? {};
   // Releases up to 1.4.0 have not recorded the files.
   const isWritten = ({ key, file }: CommittedFile): boolean =>
     !Array.isArray(files) ||

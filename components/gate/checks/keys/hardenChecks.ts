@@ -10,11 +10,10 @@ import {
 import { pluginSealProblem } from "../../../openbao/config/sealStanza.ts";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { sealIsChanging } from "../../derived/progress.ts";
+import { sealIsChanging, migrationIn } from "../../derived/progress.ts";
 import { sealOf } from "../../derived/seal.ts";
 import { docsPath } from "../../../config/commands.ts";
 import { writePolicy } from "../shared/remedyParts.ts";
-import { isEntryOf } from "../../../cluster/journal.ts";
 import { USE_A_SECRET } from "../../../openbao/config/literalCredentials.ts";
 import { VALUES } from "../../../chart/values.ts";
 
@@ -68,8 +67,9 @@ export const hardenChecks: readonly Check[] = [
     judge: ({ wantedSeal, journal }, { harden }) => {
       const expected = "only references to Secrets";
       if (harden?.seal === undefined) return notApplicable("the config key harden.seal is not set");
+      const change = migrationIn({ journal }).step("seal-values");
       // An earlier release accepted such values, and a change of the seal that it began must be able to finish.
-      if (valueOr(journal, []).some(isEntryOf("seal-values", "act", "done", "found")))
+      if (change.hasStarted || change.hasPassed)
         return notApplicable("step seal-values has begun, and itself refuses to commit a credential");
       return judgeObserved(wantedSeal, expected, ({ credential }) =>
         credential === undefined ? pass("no literal credential", expected) : fail(credential, expected),

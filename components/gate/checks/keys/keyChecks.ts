@@ -1,4 +1,3 @@
-import { isEntryOf, lastDone } from "../../../cluster/journal.ts";
 import { amount } from "../../../text/text.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import {
@@ -12,13 +11,7 @@ import {
   type Judgement,
 } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import {
-  cutoverIsUnderWay,
-  isDataMigrated,
-  server0,
-  migrationHasBegun,
-  endsOutage,
-} from "../../derived/progress.ts";
+import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun, endsOutage, recordsIn } from "../../derived/progress.ts";
 import type { KeyShape } from "../../../openbao/keys/keySecretView.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { shareNames } from "../../../openbao/keys/keySecret.ts";
@@ -331,8 +324,8 @@ export const NEW_KEYS = "step init will store the new keys in the key Secret";
  * block the next run (F15).
  */
 export function newKeysAreDue({ method, journal }: ClusterState): boolean {
-  const entries = valueOr(journal, []);
-  return method.makesNewKeys && entries.some(isEntryOf("init", "act")) && !lastDone(entries, "init");
+  const migration = recordsIn(journal);
+  return method.makesNewKeys && migration.step("init").hasStarted && !migration.step("init").result;
 }
 
 /** Returns true if the config names a key file, and that file has no usable key. */

@@ -1,11 +1,10 @@
-import { isEntryOf } from "../../../cluster/journal.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import { SNAPSHOT } from "../../../openbao/hardenNeeds.ts";
 import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries.ts";
 import { valueOr } from "../../read/observed.ts";
 import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
-import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage } from "../../derived/progress.ts";
+import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage, migrationIn } from "../../derived/progress.ts";
 import { unsealMethodIn } from "../../derived/seal.ts";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "../check.ts";
 import {
@@ -193,7 +192,7 @@ function whyTokenIsNotNeeded(
   // store, which may have no quorum, or be newly created and not know that token.
   if (state.method.fromSnapshotFile && !isDataMigrated(state))
     return "the token cannot be tested yet, because it belongs to the store in the snapshot file, which has not been restored";
-  const isCleanedUp = valueOr(state.journal, []).some(isEntryOf("cleanup-file-data", "done"));
+  const isCleanedUp = migrationIn(state).step("cleanup-file-data").isDone;
   if (cleanup !== undefined && !isCleanedUp) return undefined;
   // Until the data is migrated, the token is checked even if the configured stage is done, because a later
   // stage needs it.
@@ -206,7 +205,7 @@ function whyTokenIsNotNeeded(
  */
 function followersAreDue(state: ClusterState, replicas: number): boolean {
   const last = `follower-${replicas - 1}`;
-  const done = valueOr(state.journal, []).some(isEntryOf(last, "done"));
+  const done = migrationIn(state).step(last).isDone;
   return replicasAreUnderWay(state) && !done;
 }
 

@@ -1,15 +1,6 @@
-import { isEntryOf } from "../../../cluster/journal.ts";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode.ts";
 import { missingVotePaths } from "../../../openbao/raftVotes.ts";
-import {
-  formatAge,
-  firstHasEveryWrite,
-  landedRefusal,
-  otherModeRefusal,
-  methodRefusal,
-  rollbackState,
-  type RollbackState,
-} from "../../../run/state/rollbackProgress.ts";
+import { firstHasEveryWrite, otherModeRefusal } from "../../../run/state/rollbackProgress.ts";
 import {
   fail,
   notApplicable,
@@ -22,7 +13,6 @@ import {
   type Judgement,
 } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../derived/progress.ts";
 import type { ReleaseView } from "../../read/readRelease.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { valuesTag } from "../server/versionChecks.ts";
@@ -41,6 +31,10 @@ import { activePod } from "../../read/server/readServers.ts";
 import { versionNumbers } from "../../../text/version.ts";
 import { VALUES } from "../../../chart/values.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
+import { formatAge, landedRefusal, methodRefusal } from "../../../run/rollbackRefusals.ts";
+import { deriveState } from "../../../run/state/deriveState.ts";
+import { isDataMigrated, server0, isPausedBeforeStop, hasLanded, migrationIn } from "../../derived/progress.ts";
+import type { MigrationState } from "../../../run/state/migrationState.ts";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",
@@ -65,14 +59,14 @@ export const rollbackChecks: readonly Check[] = [
       "how far an unfinished rollback has progressed according to the journal, and whether OpenBao is available on Raft",
     judge: (state) => {
       const expected = "no unfinished rollback";
-      return judgeObserved(state.journal, expected, (entries) => {
-        const { underWay, cancellable } = rollbackState(entries);
-        if (!underWay) return pass("none", expected);
+      return judgeObserved(state.journal, expected, () => {
+        const { isUnderWay, cancellable } = migrationIn(state).rollback;
+        if (!isUnderWay) return pass("none", expected);
         if (cancellable === "now")
           return pass("a rollback had begun but changed nothing, so it is cancelled", expected);
         if (cancellable === "never")
           return fail("a rollback has begun, and has changed too much to be cancelled", expected);
-        return servesOnRaft(state)
+        return migrationIn(state).hasRaftLeader
           ? pass(
               "a rollback had stopped the server, but OpenBao is available on Raft again, so the rollback is cancelled",
               expected,
@@ -95,16 +89,16 @@ export const rollbackChecks: readonly Check[] = [
       "whether the journal records that the server was stopped and the release resumed, and this program's annotations on the HelmRelease that mark it as suspended and record the old Helm values",
     judge: (state) => {
       const expected = "a migration that has not completed stage land";
-      return judgeObserved(state.journal, expected, (entries) =>
+      return judgeObserved(state.journal, expected, () =>
         judgeExisting(state.release, "the release", expected, (release) => {
-          const progress = rollbackState(entries);
+          const migration = migrationIn(state);
           const isOwn = state.method.keepsStore && release.haReplicas.number === 1;
-          const resumed = release.mode === "raft" && !isOwn && !release.pausedByUs && !progress.underWay;
+          const resumed = release.mode === "raft" && !isOwn && !release.pausedByUs && !migration.rollback.isUnderWay;
           // A server that was one Raft node is never stopped, and may have had values for Raft before. So a
           // missing record does not show that its migration is complete.
-          const forgotten = !state.method.keepsStore && isJournalLostAfterLanding(state, release, progress);
+          const forgotten = !state.method.keepsStore && isJournalLostAfterLanding(state, release, migration);
           return hasLanded(state) || resumed || forgotten
-            ? fail(landedRefusal(progress, new Date(state.takenAt)), expected)
+            ? fail(landedRefusal(migration, new Date(state.takenAt)), expected)
             : pass("stage land is not complete", expected);
         }),
       );
@@ -124,11 +118,11 @@ export const rollbackChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "a Raft leader, or the first server as the only voter";
       const rollbackMode = requestedRollbackMode(config) ?? "keep-writes";
-      return judgeObserved(state.journal, expected, (entries) => {
-        const conflict = otherModeRefusal(entries, rollbackMode);
+      return judgeObserved(state.journal, expected, () => {
+        const conflict = otherModeRefusal(migrationIn(state), rollbackMode);
         if (conflict !== undefined)
-          return fail("a rollback in another mode is in progress", "none", finishRollback(entries));
-        if (servesOnRaft(state)) return pass("the cluster has a leader", expected);
+          return fail("a rollback in another mode is in progress", "none", finishRollback(migrationIn(state)));
+        if (migrationIn(state).hasRaftLeader) return pass("the cluster has a leader", expected);
         const onFile = server0(state)?.seal.storageType === "file";
         if (rollbackMode === "one-node" && (onFile || !state.method.keepsStore))
           return onFile
@@ -138,7 +132,7 @@ export const rollbackChecks: readonly Check[] = [
               ])
             : fail("the Raft cluster has no leader", "a Raft cluster with a leader");
         if (onFile) return notApplicable("the server runs on file storage");
-        return firstHasEveryWrite(entries)
+        return firstHasEveryWrite(migrationIn(state))
           ? pass("no other voter", expected)
           : fail("the Raft cluster has no leader", expected);
       });
@@ -192,8 +186,8 @@ export const rollbackChecks: readonly Check[] = [
       return judgeExisting(state.release, "the release", expected, (view) => {
         if (view.mode === "standalone") return pass("standalone", expected);
         if (view.keepsOriginalValues) return pass(`${view.mode}, old values recorded`, expected);
-        return judgeObserved(state.journal, expected, (entries) =>
-          isJournalLostAfterLanding(state, view, rollbackState(entries))
+        return judgeObserved(state.journal, expected, () =>
+          isJournalLostAfterLanding(state, view, migrationIn(state))
             ? notApplicable("the migration has completed stage land")
             : fail(`the Helm values select ${view.mode}, and the old values are not recorded`, expected),
         );
@@ -214,7 +208,7 @@ export const rollbackChecks: readonly Check[] = [
       const name = `data-${release}-0`;
       const expected = `claim ${name} is Bound and still contains the file storage`;
       return judgeObserved(state.claims, expected, (claims) =>
-        judgeObserved(state.journal, expected, (entries) => {
+        judgeObserved(state.journal, expected, () => {
           const claim = claims.find((one) => one.name === name);
           if (claim === undefined)
             return fail(`no claim ${name}`, expected, [
@@ -223,10 +217,10 @@ export const rollbackChecks: readonly Check[] = [
             ]);
           if (claim.terminating) return fail("the claim is being deleted", expected, CLAIM_IN_DELETION);
           if (claim.phase !== "Bound") return fail(claim.phase || "the claim has no phase", expected);
-          const progress = rollbackState(entries);
+          const migration = migrationIn(state);
           const otherMethod = methodRefusal(
             state.method,
-            progress,
+            migration.oldStore,
             server0(state)?.seal.storageType ?? "file",
           );
           if (otherMethod !== undefined)
@@ -235,7 +229,7 @@ export const rollbackChecks: readonly Check[] = [
               "a migration from file storage",
               `Set the config key carry to the value that the migration used, if you have changed it. Otherwise follow ${docsPath("data-paths.md#rolling-back")}. The old store is still complete on the volume of the first server, so do not delete that volume.`,
             );
-          return progress.cleanedUp
+          return migration.oldStore.isDeleted
             ? fail("the optional cleanup has deleted the file storage", expected, STAY_ON_RAFT)
             : pass(`volume ${claim.volume}`, expected);
         }),
@@ -314,7 +308,7 @@ export const rollbackChecks: readonly Check[] = [
     skippedInOutage: true,
     examines: "whether key holders replace the stored key that was tested on the file storage",
     judge: (state, config) => {
-      const proof = newestProof(valueOr(state.journal, []))?.observed;
+      const proof = newestProof(migrationIn(state))?.observed;
       if (config.unseal !== "people" || !state.method.fromFileStorage || proof?.fingerprint === undefined)
         return notApplicable("key holders do not replace a stored key");
       const serves = activePod(state.servers) !== undefined;
@@ -360,11 +354,11 @@ export const rollbackChecks: readonly Check[] = [
     examines: "when the old server was stopped according to the journal, and whether the data is on Raft",
     judge: (state) => judgeLostWrites(state),
     remedy: (config, _now, state) => {
-      const entries = state === undefined ? [] : valueOr(state.journal, []);
+      const migration = state === undefined ? deriveState([]) : migrationIn(state);
       const canKeep =
         config.carry === "migrate" &&
-        !rollbackState(entries).usedOtherMethod &&
-        otherModeRefusal(entries, "keep-writes") === undefined;
+        !migration.oldStore.isReplaced &&
+        otherModeRefusal(migration, "keep-writes") === undefined;
       return [
         "If you accept that loss, there is nothing to do. Raft's files stay on the volumes, in the folder rolled-back.",
         ...(canKeep ? ["To keep the writes, roll back like this instead:", rollback("keep-writes")] : []),
@@ -381,21 +375,10 @@ export const rollbackChecks: readonly Check[] = [
 function isJournalLostAfterLanding(
   state: ClusterState,
   { mode, keepsOriginalValues }: ReleaseView,
-  { fileDataAsOf, underWay }: RollbackState,
+  { oldStore, rollback }: MigrationState,
 ): boolean {
   const onFile = server0(state)?.seal.storageType === "file";
-  return mode === "raft" && !keepsOriginalValues && !onFile && fileDataAsOf === undefined && !underWay;
-}
-
-/**
- * Returns true if a server is active on Raft. If the StatefulSet is scaled to zero, answers from its
- * terminating pods do not count.
- */
-function servesOnRaft(state: ClusterState): boolean {
-  const wanted = valueOr(state.statefulSet, undefined)?.replicas ?? 0;
-  const active = activePod(state.servers) !== undefined;
-  const wasOnRaft = state.method.keepsStore && server0(state)?.seal.storageType === "raft";
-  return wanted > 0 && active && (wasOnRaft || isDataMigrated(state));
+  return mode === "raft" && !keepsOriginalValues && !onFile && oldStore.lastWrittenAt === undefined && !rollback.isUnderWay;
 }
 
 function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
@@ -416,16 +399,16 @@ function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
 
 function judgeLostWrites(state: ClusterState) {
   const expected = "no writes since the cutover to Raft";
-  return judgeObserved(state.journal, expected, (entries) => {
-    const { fileDataAsOf } = rollbackState(entries);
-    if (fileDataAsOf === undefined && !isDataMigrated(state))
+  return judgeObserved(state.journal, expected, () => {
+    const { lastWrittenAt } = migrationIn(state).oldStore;
+    if (lastWrittenAt === undefined && !isDataMigrated(state))
       return notApplicable("the server was not stopped");
     const mayHaveStarted =
-      entries.some(isEntryOf("roll", "act")) || (phaseIn(state).copiesInPod && !isPausedBeforeStop(state));
+      migrationIn(state).step("roll").hasStarted || (migrationIn(state).copiesInPod && !isPausedBeforeStop(state));
     if (!mayHaveStarted && !isDataMigrated(state)) return pass("no server has run on Raft", expected);
-    if (fileDataAsOf === undefined)
+    if (lastWrittenAt === undefined)
       return unclear("the journal does not say when the server was stopped", expected);
-    const age = formatAge(fileDataAsOf, new Date(state.takenAt));
+    const age = formatAge(lastWrittenAt, new Date(state.takenAt));
     return fail(
       `the file storage was last current at ${age}, and everything written since then is lost`,
       expected,

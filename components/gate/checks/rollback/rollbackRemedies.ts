@@ -1,18 +1,17 @@
 // Remedies for an interrupted rollback. None of them switches a rollback that keeps writes to a mode that
 // discards them.
 import { textsAt } from "../../../cluster/fields.ts";
-import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../../cluster/journal.ts";
+import { ONE_NODE_END } from "../../../cluster/journal.ts";
 import { kubectl, rollback } from "../../../config/commands.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import type { RemedyPart } from "../../../config/remedy.ts";
 import type { RollbackMode } from "../../../config/rollbackMode.ts";
-import { phaseOf } from "../../../run/state/deriveState.ts";
-import { rollbackState, currentRollbackMode } from "../../../run/state/rollbackProgress.ts";
-import { isDataMigrated } from "../../derived/progress.ts";
+import { isDataMigrated, migrationIn } from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { valueOr } from "../../read/observed.ts";
 import { startsOn, unsealServer } from "../shared/remedyParts.ts";
-import { isFollowerStep } from "../../../cluster/stepIds.ts";
+import { FOLLOWER_STEPS } from "../../../cluster/stepIds.ts";
+import type { MigrationState } from "../../../run/state/migrationState.ts";
 
 const FINISH: Readonly<Record<RollbackMode, string>> = {
   "keep-writes": "Finish the rollback. It returns to file storage and keeps every write:",
@@ -22,8 +21,8 @@ const FINISH: Readonly<Record<RollbackMode, string>> = {
 };
 
 /** Returns the instructions to finish the rollback in the mode in which it began. */
-export function finishRollback(entries: readonly JournalEntry[]): RemedyPart[] {
-  const rollbackMode = currentRollbackMode(entries);
+export function finishRollback(migration: MigrationState): RemedyPart[] {
+  const rollbackMode = migration.rollback.mode;
   return [FINISH[rollbackMode], rollback(rollbackMode)];
 }
 
@@ -32,11 +31,11 @@ export function finishRollback(entries: readonly JournalEntry[]): RemedyPart[] {
  * rollback, or cancel it if that is still possible.
  */
 export function leaveRollback(state: ClusterState, config: MigrationConfig): RemedyPart[] {
-  const entries = valueOr(state.journal, []);
-  if (rollbackState(entries).cancellable === "never" || !raftHasStore(state)) return finishRollback(entries);
+  const migration = migrationIn(state);
+  if (migration.rollback.cancellable === "never" || !raftHasStore(state)) return finishRollback(migration);
   const start = startRaft(state, config);
-  if (currentRollbackMode(entries) !== "discard-writes")
-    return [...finishRollback(entries), "Or cancel the rollback and stay on Raft.", ...start];
+  if (migration.rollback.mode !== "discard-writes")
+    return [...finishRollback(migration), "Or cancel the rollback and stay on Raft.", ...start];
   return [
     "The unfinished rollback would discard what was written on Raft, but it has not done so yet. It is cancelled once OpenBao is available on Raft again. You can then continue the migration or choose a rollback mode.",
     ...start,
@@ -45,7 +44,7 @@ export function leaveRollback(state: ClusterState, config: MigrationConfig): Rem
 
 /** Returns the remedy for followers that are voters and have data, but whose pods were scaled away. */
 export function scaledDownRemedy(state: ClusterState, config: MigrationConfig): RemedyPart[] {
-  return rollbackState(valueOr(state.journal, [])).underWay
+  return migrationIn(state).rollback.isUnderWay
     ? leaveRollback(state, config)
     : startRaft(state, config);
 }
@@ -56,12 +55,12 @@ export function scaledDownRemedy(state: ClusterState, config: MigrationConfig): 
  * volumes out of the way.
  */
 export function leftoversRemedy(state: ClusterState, claims: readonly string[]): RemedyPart[] {
-  const entries = valueOr(state.journal, []);
-  if (rollbackState(entries).underWay)
+  const migration = migrationIn(state);
+  if (migration.rollback.isUnderWay)
     return ["Finish or cancel the rollback first, as its own finding describes."];
-  const afterOneNode = isDataMigrated(state) && entries.some(isEntryOf(ONE_NODE_END));
+  const afterOneNode = isDataMigrated(state) && migration.step(ONE_NODE_END).hasRun;
   const isBackOnFileStorage =
-    state.method.fromFileStorage && !isDataMigrated(state) && !entries.some(isEntryOf("pause"));
+    state.method.fromFileStorage && !isDataMigrated(state) && !migration.step("pause").hasRun;
   return [
     ...(afterOneNode || isBackOnFileStorage
       ? [
@@ -83,9 +82,9 @@ export function startRaft(state: ClusterState, config: MigrationConfig): RemedyP
     return [
       "Do not start the servers yet: they might not start on the Raft store. Make sure that the Helm values for Raft are applied, and run the preview again.",
     ];
-  const entries = valueOr(state.journal, []);
-  const stop = entries.find(isEntryOf("rollback-stop", "act"));
-  const hadFollowers = entries.some(({ step }) => isFollowerStep(step));
+  const { step } = migrationIn(state);
+  const stop = step("rollback-stop").starts[0];
+  const hadFollowers = step(FOLLOWER_STEPS).hasRun;
   const count = textsAt(stop?.observed, "pods").length || (hadFollowers ? config.replicas : 1);
   const isScaledDown = (valueOr(state.statefulSet, undefined)?.replicas ?? 0) < count;
   return [
@@ -98,13 +97,13 @@ export function startRaft(state: ClusterState, config: MigrationConfig): RemedyP
 }
 
 /** Returns true if the data was migrated to Raft, or a pod may have copied it unwatched, and no rollback can have moved Raft's files since then. */
-function raftHasStore({ journal, method }: ClusterState): boolean {
-  const entries = valueOr(journal, []);
+function raftHasStore(state: ClusterState): boolean {
+  const [{ method }, migration] = [state, migrationIn(state)];
   const hasArrived =
     method.keepsStore ||
-    phaseOf(entries).copiesInPod ||
-    entries.some(isEntryOf("roll")) ||
-    entries.some(isEntryOf(method.readyBy, "done"));
-  const swaps = entries.filter(isEntryOf("rollback-swap"));
-  return hasArrived && (swaps.length === 0 || rollbackState(entries).cancellable !== "never");
+    migration.copiesInPod ||
+    migration.step("roll").hasRun ||
+    migration.step(method.readyBy).isDone;
+  const swaps = migration.step("rollback-swap").all;
+  return hasArrived && (swaps.length === 0 || migration.rollback.cancellable !== "never");
 }

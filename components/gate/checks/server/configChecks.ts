@@ -1,17 +1,16 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { lastDone } from "../../../cluster/journal.ts";
 import { docsPath } from "../../../config/commands.ts";
 import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
 import type { RemedyPart } from "../../../config/remedy.ts";
 import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths.ts";
-import { recordedNodeCount } from "../../../run/growth.ts";
+import { recordedNodeCount } from "../../../run/state/growth.ts";
 import { OWN_FILES_CHECK } from "../../../run/stepInput.ts";
 import { absentMaker } from "../../../server/fileMakers.ts";
 import { missingFileRemedy, valuesForFiles } from "../../../server/missingFileRemedy.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage } from "../../derived/progress.ts";
+import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage, migrationIn } from "../../derived/progress.ts";
 import { applyValues, restartServer, stayWithOneNode } from "../shared/remedyParts.ts";
 import { keepRest, VALUES } from "../../../chart/values.ts";
 
@@ -166,9 +165,9 @@ export const configChecks: readonly Check[] = [
 
 /** Returns true if this run adds followers after a cutover with replicas 1, for which neither this check nor a trial has judged them. */
 function addsUntestedFollowers(state: ClusterState, config: MigrationConfig): boolean {
-  const journal = valueOr(state.journal, []);
+  const migration = migrationIn(state);
   const wasAlone =
-    recordedNodeCount(journal) === 1 || lastDone(journal, "trial-cutover")?.observed.isForOneServer === true;
+    recordedNodeCount(migration) === 1 || migration.step("trial-cutover").result?.observed.isForOneServer === true;
   const areDue = config.replicas > 1 && reaches(config.stage, "replicas") && !isPastStage(state, "replicas");
   return wasAlone && areDue && !endsOutage(state, config);
 }

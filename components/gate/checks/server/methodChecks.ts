@@ -1,5 +1,5 @@
 import { CLAIM_NAME } from "../../../openbao/initClaim.ts";
-import { JOURNAL_NAME, isEntryOf, lastDone } from "../../../cluster/journal.ts";
+import { JOURNAL_NAME } from "../../../cluster/journal.ts";
 import { peerOf } from "../../../openbao/openBaoStatus.ts";
 import { AUTO_JOIN, leadsToFirst, podHost } from "../../../openbao/config/retryJoin.ts";
 import { copyName } from "../../../steps/backup/reseedTemplates.ts";
@@ -15,7 +15,7 @@ import {
   type Check,
 } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress.ts";
+import { cutoverIsUnderWay, isDataMigrated, hasNewKeys, migrationIn } from "../../derived/progress.ts";
 import { getsClusterValues, idToSave } from "../../derived/raftSource.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { dependsOnPod } from "../../../openbao/config/raftStorage.ts";
@@ -25,9 +25,9 @@ import { docsPath, kubectl, setConfig } from "../../../config/commands.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import { askToSet, type RemedyPart } from "../../../config/remedy.ts";
 import { applyValues, restartServer, runStage } from "../shared/remedyParts.ts";
-import { phaseOf } from "../../../run/state/deriveState.ts";
 import { headlessService } from "../../../chart/objects.ts";
 import { keepRest, VALUES } from "../../../chart/values.ts";
+import { recordsOf } from "../../../cluster/stepRecords.ts";
 
 const HOUR_MS = 3_600_000;
 const WRITES_JOINS = "this program writes retry_join itself";
@@ -79,13 +79,13 @@ export const methodChecks: readonly Check[] = [
       const hours = config.snapshot?.maxAgeHours ?? 24;
       const expected = `a snapshot that is at most ${hours} h old`;
       return judgeObserved(state.journal, expected, (entries) => {
-        const snapshotEntry = lastDone(entries, "snapshot");
+        const snapshotEntry = recordsOf(entries).step("snapshot").result;
         if (snapshotEntry === undefined) return notApplicable("stage backup has not read the snapshot yet");
         const taken = Date.parse(String(snapshotEntry.observed.createdAt));
         // The snapshot's age is counted only until step set-aside, which moves the old store's files out of
         // the way. After that step no client writes to the old store, and no newer snapshot of it can be
         // taken.
-        const setAside = lastDone(entries, "set-aside");
+        const setAside = recordsOf(entries).step("set-aside").result;
         const age = (Date.parse(setAside?.time ?? state.takenAt) - taken) / HOUR_MS;
         const found = `the snapshot was taken ${age.toFixed(1)} h ${setAside === undefined ? "ago" : "before the old store was set aside"}`;
         return age <= hours ? pass(found, expected) : fail(found, expected);
@@ -112,16 +112,16 @@ export const methodChecks: readonly Check[] = [
     examines: "whether the config key carry has changed since step set-aside moved the old store",
     judge: ({ journal, method }) => {
       const expected = "the same migration method with which the old store's files were moved away";
-      return judgeObserved(journal, expected, (entries) => {
-        const attempts = entries.filter(isEntryOf("set-aside"));
-        const lastEmptyAttempt = attempts.findLastIndex(({ observed }) => observed.moved === 0);
-        if (!attempts.slice(lastEmptyAttempt + 1).some(({ beat }) => beat === "act"))
+      return judgeObserved(journal, expected, () => {
+        const migration = migrationIn({ journal });
+        const movedNothing = migration.step("set-aside").all.findLast(({ observed }) => observed.moved === 0);
+        if (migration.after(movedNothing).step("set-aside").starts.length === 0)
           return notApplicable("the old store's files have not been moved away");
-        if (phaseOf(entries).name === "landed")
+        if (migration.recorded.phase.name === "landed")
           return notApplicable("the migration has completed stage land");
         const [fromSource, reseeds] = [
-          lastDone(entries, "final-snapshot"),
-          lastDone(entries, "reseed-check"),
+          migration.step("final-snapshot").result,
+          migration.step("reseed-check").result,
         ];
         const began = fromSource ? "restore" : reseeds ? "reseed" : "restore, with snapshot.from: file";
         const found = `the config selects the migration method "${method.name}", but the store was set aside by carry: ${began}`;
@@ -219,7 +219,7 @@ export const methodChecks: readonly Check[] = [
           // new journal.
           if (claimState === undefined || claimState === "not-made")
             return pass(claimState ?? "no such ConfigMap", expected);
-          return entries.some(({ step }) => step === "set-aside")
+          return recordsOf(entries).step("set-aside").hasRun
             ? pass(`${claimState}, by the migration in the journal`, expected)
             : fail(
                 `the ConfigMap ${CLAIM_NAME} says "${claimState}", but the journal has no step set-aside`,

@@ -1,6 +1,5 @@
 import { docsPath, kubectl, own, setConfig } from "../../../config/commands.ts";
 import { reaches } from "../../../config/configSchema.ts";
-import { ALREADY_MIGRATED } from "../../../run/state/rollbackProgress.ts";
 import {
   fail,
   failIfAny,
@@ -33,6 +32,8 @@ import { withServer } from "../shared/withServer.ts";
 import { sourceKind } from "../../../openbao/sources.ts";
 import { amount } from "../../../text/text.ts";
 import { pathOf, VALUES } from "../../../chart/values.ts";
+import { ALREADY_MIGRATED } from "../../../run/rollbackRefusals.ts";
+import { recordsOf } from "../../../cluster/stepRecords.ts";
 
 const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals the servers itself";
 
@@ -217,7 +218,7 @@ export const sourceChecks: readonly Check[] = [
         );
       return judgeExisting(release, "the release", expected, ({ mode, pausedByUs }) =>
         judgeObserved(journal, expected, (entries) =>
-          mode !== "raft" || pausedByUs || entries.some(({ step }) => step === "pause")
+          mode !== "raft" || pausedByUs || recordsOf(entries).step("pause").hasRun
             ? pass("there is no unrecorded migration", expected)
             : fail(
                 "the server runs on Raft, the release is not paused, and the journal records no migration",

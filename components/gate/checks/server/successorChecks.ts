@@ -1,10 +1,9 @@
-import { isEntryOf } from "../../../cluster/journal.ts";
 import { docsPath } from "../../../config/commands.ts";
 import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
 import { TO_FILE_STORAGE } from "../../../config/rollbackMode.ts";
 import { NEXT_START_CHECK } from "../../../run/stepInput.ts";
 import { summarize } from "../../../server/successor/findings.ts";
-import { endsOutage, isDataMigrated, isPastStage } from "../../derived/progress.ts";
+import { endsOutage, isDataMigrated, isPastStage, migrationIn } from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { valueOr } from "../../read/observed.ts";
 import { activePod } from "../../read/server/readServers.ts";
@@ -61,7 +60,7 @@ function leadsToStop(state: ClusterState, config: MigrationConfig): boolean {
   if (rollback) return rollback !== "one-node" && isDataMigrated(state);
   if (Object.values(state.servers).some((one) => !one.known || one.value.seal.sealed)) return false;
   if (!isDataMigrated(state)) return true;
-  const isDue = (step: string): boolean => !valueOr(state.journal, []).some(isEntryOf(step, "done"));
+  const isDue = (step: string): boolean => !migrationIn(state).step(step).isDone;
   if (reaches(stage, "verify") && !isPastStage(state, "verify") && isDue("restart-nodes")) return true;
   return stage === "harden" && (harden?.seal ?? harden?.shares) !== undefined && isDue("restart-sealed");
 }

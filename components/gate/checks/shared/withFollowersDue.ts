@@ -1,8 +1,6 @@
-import { isEntryOf } from "../../../cluster/journal.ts";
 import { reaches } from "../../../config/configSchema.ts";
 import { notApplicable, type Check } from "../check.ts";
-import { valueOr } from "../../read/observed.ts";
-import { isDown, hasLeftOldStore, isPastStage } from "../../derived/progress.ts";
+import { isDown, hasLeftOldStore, isPastStage, migrationIn } from "../../derived/progress.ts";
 
 /**
  * Wraps a check of something that the followers need. The check runs from the first preview on, so that the
@@ -16,7 +14,7 @@ export function withFollowersDue(judge: Check["judge"]): Check["judge"] {
     if (!reaches(config.stage, "replicas"))
       return notApplicable("this check runs again before stage replicas");
     const last = `follower-${config.replicas - 1}`;
-    const added = valueOr(state.journal, []).some(isEntryOf(last, "done", "found"));
+    const added = migrationIn(state).step(last).hasPassed;
     return added || isPastStage(state, "replicas")
       ? notApplicable("the followers have been added")
       : judge(state, config);

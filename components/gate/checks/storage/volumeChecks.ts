@@ -14,14 +14,7 @@ import {
 import { peerOf } from "../../../openbao/openBaoStatus.ts";
 import { valueOr } from "../../read/observed.ts";
 import { reaches } from "../../../config/configSchema.ts";
-import {
-  cutoverIsUnderWay,
-  endsOutage,
-  isDataMigrated,
-  hasLanded,
-  hasLeftOldStore,
-} from "../../derived/progress.ts";
-import { rollbackState } from "../../../run/state/rollbackProgress.ts";
+import { cutoverIsUnderWay, endsOutage, isDataMigrated, hasLanded, hasLeftOldStore, migrationIn } from "../../derived/progress.ts";
 import { hasRun, isSetAside } from "../../../run/setAside.ts";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
 import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes.ts";
@@ -125,23 +118,23 @@ export const volumeChecks: readonly Check[] = [
       return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) =>
         judgeObserved(state.claims, expected, (claims) => {
           if (!state.journal.known) return unread(state.journal.why, expected);
-          const journal = state.journal.value;
-          const { underWay, cancellable } = rollbackState(journal);
-          if (underWay && cancellable === "never") return notApplicable("a rollback has to end first");
+          const migration = migrationIn(state);
+          const { isUnderWay, cancellable } = migration.rollback;
+          if (isUnderWay && cancellable === "never") return notApplicable("a rollback has to end first");
           const firstMissingFollower = Math.max(1, set.replicas);
           const claimsWithoutPod = claims.filter(
             ({ template, ordinal, uid }) =>
               template === "data" &&
               ordinal >= firstMissingFollower &&
               ordinal < config.replicas &&
-              !isSetAside(journal, ordinal, uid),
+              !isSetAside(migration, ordinal, uid),
           );
           // The claim of a follower that has run during this migration is never a leftover. If that follower is
           // a voter, somebody has scaled the cluster down. If it is not, this program has stopped its pod, and
           // the step that adds the follower starts the pod again.
           const voterClaims = claimsWithoutPod
             .filter(
-              ({ ordinal }) => hasRun(journal, ordinal) && mayBeVoter(state, `${config.release}-${ordinal}`),
+              ({ ordinal }) => hasRun(migration, ordinal) && mayBeVoter(state, `${config.release}-${ordinal}`),
             )
             .map(({ name }) => name);
           if (voterClaims.length > 0) {
@@ -154,7 +147,7 @@ export const volumeChecks: readonly Check[] = [
           }
           if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
           const leftovers = claimsWithoutPod
-            .filter(({ ordinal }) => !hasRun(journal, ordinal))
+            .filter(({ ordinal }) => !hasRun(migration, ordinal))
             .map(({ name }) => name);
           return leftovers.length === 0
             ? pass("none", expected)
@@ -376,7 +369,7 @@ export const volumeChecks: readonly Check[] = [
         return notApplicable("no old Raft store is kept next to the new one");
       // The kubelet counts a complete or partial backup copy as used space. Only step file-copy can tell that
       // copy from the data.
-      if (copies && valueOr(state.journal, []).some((one) => one.step === "file-copy"))
+      if (copies && migrationIn(state).step("file-copy").hasRun)
         return notApplicable(
           "the backup copy has begun, and its step file-copy measures the free space itself",
         );

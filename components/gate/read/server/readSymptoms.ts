@@ -1,6 +1,6 @@
 // Reads the facts that the diagnosis can get from Kubernetes even if the OpenBao servers do not answer: the
 // config that a restarted pod would get, earlier revisions, events and logs.
-import { isEntryOf, type JournalEntry } from "../../../cluster/journal.ts";
+import type { JournalEntry } from "../../../cluster/journal.ts";
 import type { KubeObject } from "../../../cluster/kubeObject.ts";
 import { statefulSetView, type PodView } from "../../../cluster/readWorkload.ts";
 import { clean } from "../../../text/text.ts";
@@ -18,7 +18,6 @@ import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble.ts";
 import { tagOf } from "../../../openbao/imageTag.ts";
 import { known, valueOr, mapObserved, type Observed } from "../observed.ts";
 import type { VolumeSearch } from "../../../server/volumeStores.ts";
-import { phaseOf } from "../../../run/state/deriveState.ts";
 import { isKnownToBeOlder } from "../../../text/version.ts";
 import { readVolumeStores } from "../storage/readVolumeStores.ts";
 import { storePlace } from "../storage/readDataVolume.ts";
@@ -26,6 +25,8 @@ import type { Reader } from "../reader.ts";
 import { readPeerLogs } from "./readPeerLogs.ts";
 import { readRevisions } from "./readRevisions.ts";
 import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers.ts";
+import type { MigrationState } from "../../../run/state/migrationState.ts";
+import { migrationIn } from "../../derived/progress.ts";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
@@ -79,7 +80,7 @@ export function readSymptoms(
         const root = valueOr(next, undefined)?.volumeRoot;
         return pod !== undefined &&
           root !== undefined &&
-          mayBeOnWrongStore(answers[pod.name], valueOr(entries, []))
+          mayBeOnWrongStore(answers[pod.name], migrationIn({ journal: entries }))
           ? readVolumeStores(reader, search, pod, root)
           : known(undefined);
       },
@@ -89,7 +90,7 @@ export function readSymptoms(
       readPeerLogs(reader, valueOr(seen, []), answers),
     ),
     revisions: Promise.all([set, configMap, servers, journal]).then(([template, map, answers, entries]) =>
-      servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers, valueOr(entries, []))
+      servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers, migrationIn({ journal: entries }))
         ? known([])
         : reader.read("the earlier revisions of the Helm release or StatefulSet", (kube) =>
             readRevisions(kube, reader.config),
@@ -109,13 +110,13 @@ function servesAsRendered(
   set: KubeObject | undefined,
   configMap: KubeObject | undefined,
   answers: ServerAnswers,
-  journal: readonly JournalEntry[],
+  migration: MigrationState,
 ): boolean {
   const storage = configMap && renderedStorage(configMap);
   const version = tagOf((set && statefulSetView(set).image) ?? "");
   if (storage === undefined) return true;
   if (storage === "pebbledb" || (storage === "file" && lacksFileStorage(version))) return false;
-  if (storage !== "file" && wasOnFilesAtBackup(journal)) return false;
+  if (storage !== "file" && wasOnFilesAtBackup(migration)) return false;
   const serving = Object.values(answers)
     .flatMap((answer) => (answer.known ? answer.value.seal : []))
     .filter((seal) => seal.initialized && seal.storageType === storage);
@@ -126,17 +127,17 @@ function servesAsRendered(
 }
 
 /** From the cutover on, the journal says where the data is. Until then, only the volume can show that. */
-function mayBeOnWrongStore(answer: ServerAnswer | undefined, journal: readonly JournalEntry[]): boolean {
-  if (answer?.known !== true || phaseOf(journal).name !== "preparing") return false;
+function mayBeOnWrongStore(answer: ServerAnswer | undefined, migration: MigrationState): boolean {
+  if (answer?.known !== true || migration.recorded.phase.name !== "preparing") return false;
   const { initialized, storageType } = answer.value.seal;
   return (
-    !initialized || storageType === "pebbledb" || (storageType === "raft" && wasOnFilesAtBackup(journal))
+    !initialized || storageType === "pebbledb" || (storageType === "raft" && wasOnFilesAtBackup(migration))
   );
 }
 
 /** True if stage backup has found the data in file storage, and the cutover has not begun. */
-export function wasOnFilesAtBackup(journal: readonly JournalEntry[]): boolean {
-  return journal.some(isEntryOf("file-copy", "done")) && !journal.some(isEntryOf(["pause", "stop"]));
+export function wasOnFilesAtBackup(migration: MigrationState): boolean {
+  return migration.step("file-copy").isDone && !migration.step(["pause", "stop"]).hasRun;
 }
 
 /**

@@ -5,7 +5,7 @@ import type { KubeObject } from "../../../cluster/kubeObject.ts";
 import { statefulSetsPath } from "../../../cluster/paths.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import { ownVolumes } from "../../../openbao/config/volumePaths.ts";
-import { remainingCopies, type RemainingCopy } from "../../../run/remainingCopies.ts";
+import { remainingCopies, type RemainingCopy } from "../../../run/state/remainingCopies.ts";
 
 /**
  * Reads the claims and the data volume's mount path, and lists the copies of the secrets on the volumes. If the claims

@@ -12,6 +12,7 @@ import { readLiveConfig } from "../../../../components/stages/liveConfig.ts";
 import { maxEntryBytes } from "../../../../components/run/entrySize.ts";
 import { raftConfig } from "../../../../components/openbao/config/raftConfig.ts";
 import { HELM_RELEASE_FILE, PLATFORM_TREE } from "../../../../rehearsal/source/platformFiles.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 const TEXT = readFileSync(join(PLATFORM_TREE, HELM_RELEASE_FILE), "utf8");
 const FILE = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
@@ -44,7 +45,7 @@ async function bothConfigs(
   const copied = { step: "file-copy", beat: "done", observed: { largest } } as unknown as JournalEntry;
   const later = { step: "key-proof-cutover", beat: "done", observed: { largest } } as unknown as JournalEntry;
   const smaller = { ...copied, observed: { largest: 100 } };
-  const live = await readLiveConfig(kube, config, since === "backup" ? [smaller, later] : [copied]);
+  const live = await readLiveConfig(kube, config, deriveState(since === "backup" ? [smaller, later] : [copied]));
   const plan = landPlan(
     config.git!,
     { ...config, liveValues: { server: { ha: { raft: { config: live.raftConfig } } } } },

@@ -14,6 +14,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 const RAFT = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
 const PAUSED = { metadata: { annotations: { "openbao-raft-migration/paused": "me" } } };
@@ -88,7 +89,7 @@ describe("the gate of a run that follows an interrupted run (F1)", () => {
     const live = await readLiveConfig(
       fixture.kube as unknown as KubeClient,
       configOf({ stage: "replicas" }),
-      [],
+      deriveState([]),
     );
     assert.equal(live.raftConfig, RAFT);
   });
@@ -98,9 +99,9 @@ describe("the gate of a run that follows an interrupted run (F1)", () => {
     const changed = `${RAFT}\ntelemetry { disable_hostname = true }`;
     fixture.patch(RELEASE, { spec: { values: { server: { ha: { raft: { config: changed } } } } } });
     const read = (step: string) =>
-      readLiveConfig(fixture.kube as unknown as KubeClient, configOf({ stage: "verify" }), [
+      readLiveConfig(fixture.kube as unknown as KubeClient, configOf({ stage: "verify" }), deriveState([
         { step, beat: "act", time: "2026-11-24T08:00:00Z", holder: "me", observed: {} },
-      ]);
+      ]));
     assert.equal((await read("resume")).raftConfig, changed);
     assert.notEqual((await read("flip")).raftConfig, changed);
   });

@@ -7,6 +7,7 @@ import { readLiveConfig } from "../../../../components/stages/liveConfig.ts";
 import { chartConfig } from "../../../../components/openbao/config/chartConfig.ts";
 import { configOf } from "../../../support/fixtures/gateFixture.ts";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 const NAMES = { release: "openbao", namespace: "openbao", replicas: 3 };
 /** The options that the edit of Git gets by default. */
@@ -31,7 +32,7 @@ const noObject = () => Promise.resolve(undefined);
 
 async function live(values: Values): Promise<unknown> {
   const kube = { get: () => Promise.resolve(releaseOf(values)), find: noObject } as unknown as KubeClient;
-  return (await readLiveConfig(kube, CONFIG, [])).raftConfig;
+  return (await readLiveConfig(kube, CONFIG, deriveState([]))).raftConfig;
 }
 
 function landed(values: Values): unknown {
@@ -75,7 +76,7 @@ describe("the server config in the form that the chart takes", () => {
     const get = (path: string) =>
       Promise.resolve(path.endsWith("/configmaps/openbao-config") ? map : releaseOf(valuesOf(undefined)));
     const kube = { get, find: noObject } as unknown as KubeClient;
-    const { raftConfig } = await readLiveConfig(kube, CONFIG, []);
+    const { raftConfig } = await readLiveConfig(kube, CONFIG, deriveState([]));
     assert.equal(raftConfig, landed(valuesOf(HCL)));
   });
 

@@ -6,7 +6,6 @@ import { hasApplied } from "../../../../components/release/flux/resourceSet.ts";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord.ts";
 import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
 import { readRelease } from "../../../../components/release/releaseReader.ts";
-import { rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { pause } from "../../../../components/steps/cutover/pause.ts";
 import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof.ts";
 import { resume } from "../../../../components/steps/land/resume.ts";
@@ -26,6 +25,7 @@ import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { awaitsMerge, refuses } from "../../../support/refuses.ts";
 import { recordingPermissions } from "../../../support/gate/usedPermissions.ts";
 import { underLease } from "../../../../components/access/underLease.ts";
+import { readState } from "../../../../components/run/state/readState.ts";
 
 const KUSTOMIZE_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const REQUEST = "reconcile.fluxcd.io/requestedAt";
@@ -159,7 +159,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
       const { spec } = live(fixture, RELEASE);
       assert.deepEqual([spec["suspend"], spec["values"], spec["interval"]], [true, values, "10m"]);
       assert.equal(annotationsOf(fixture, RESOURCE_SET)[SET_RECONCILE], "disabled");
-      assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
+      assert.notEqual((await readState(fixture.context)).phase.name, "landed");
       assert.equal(await pauseBroken(fixture.context), undefined);
       inGit = RAFT;
       assert.equal((await fixture.runAs(resume)).result, "done");

@@ -12,6 +12,7 @@ import { planDifferences, planDigest } from "../../../../components/run/evidence
 import { digestOfProgram, programDigest } from "../../../../components/run/evidence/programDigest.ts";
 import { evidence, journalRun, PLAN, RUN } from "../../../support/fixtures/evidenceBuilder.ts";
 import { tempFolder } from "../../../support/tempFolder.ts";
+import { recordsOf } from "../../../../components/cluster/stepRecords.ts";
 
 const AT = "2026-11-24T08:30:00.000Z";
 const faultOf = (value: unknown): string => {
@@ -162,31 +163,31 @@ describe("a stage in the rehearsal evidence", () => {
   const whole = ["a", "b"].flatMap((step) => [entry(step, "act"), entry(step, "done")]);
 
   it("counts as passed if each of its steps has acted and finished", () =>
-    assert.equal(notPassed(whole, ["a", "b"], "p1"), undefined));
+    assert.equal(notPassed(recordsOf(whole), ["a", "b"], "p1"), undefined));
 
   it("does not count as passed if one of its steps is missing from the journal", () => {
-    assert.equal(notPassed(whole, ["a", "b", "c"], "p1"), "step c was not done in this run");
-    assert.equal(notPassed([], ["a"], "p1"), "step a was not done in this run");
+    assert.equal(notPassed(recordsOf(whole), ["a", "b", "c"], "p1"), "step c was not done in this run");
+    assert.equal(notPassed(recordsOf([]), ["a"], "p1"), "step a was not done in this run");
   });
 
   it("does not count as passed if another version of the program did one of its steps (F66)", () => {
-    assert.match(notPassed(whole, ["a", "b"], "p2") ?? "", /^step a was not done by this version/);
+    assert.match(notPassed(recordsOf(whole), ["a", "b"], "p2") ?? "", /^step a was not done by this version/);
     const late = [...whole.slice(0, 3), entry("b", "done", "p2")];
-    assert.match(notPassed(late, ["a", "b"], "p1") ?? "", /^step b was not done by this version/);
+    assert.match(notPassed(recordsOf(late), ["a", "b"], "p1") ?? "", /^step b was not done by this version/);
   });
 
   it("counts as passed if a killed step had already done its own work and the next step's", () => {
     const killed = [entry("a", "act"), entry("a", "found"), entry("b", "found")];
-    assert.equal(notPassed(killed, ["a", "b"], "p1"), undefined);
+    assert.equal(notPassed(recordsOf(killed), ["a", "b"], "p1"), undefined);
   });
 
   it("does not count as passed if its steps only found their work done, because somebody else migrated the cluster (F5)", () => {
     const found = ["a", "b", "c"].map((step) => entry(step, "found"));
     assert.match(
-      notPassed(found, ["a", "b", "c"], "p1") ?? "",
+      notPassed(recordsOf(found), ["a", "b", "c"], "p1") ?? "",
       /^step a found its work already done, but that work was not done/,
     );
     const first = [entry("a", "act"), entry("a", "done"), ...found.slice(1)];
-    assert.match(notPassed(first, ["a", "b", "c"], "p1") ?? "", /^step c found its work already done/);
+    assert.match(notPassed(recordsOf(first), ["a", "b", "c"], "p1") ?? "", /^step c found its work already done/);
   });
 });

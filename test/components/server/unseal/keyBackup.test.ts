@@ -9,6 +9,7 @@ import { EmptyStoreFixture, keySecretOf } from "../../../support/fixtures/emptyS
 import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext.ts";
 import { refuses } from "../../../support/refuses.ts";
 import { printed } from "../../../support/printed.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 describe("the old store's keys, which an init Job could overwrite (devantler-tech/platform#1982),", () => {
   let empty: EmptyStoreFixture;
@@ -24,7 +25,7 @@ describe("the old store's keys, which an init Job could overwrite (devantler-tec
     await empty.snapshotted();
     await run(setAside);
     empty.statefulSet(1).pod0("rev-1");
-    return String((await empty.context.journal.done("set-aside"))?.observed["keyCopy"]);
+    return String((await resultOf(empty.context, "set-aside"))?.observed["keyCopy"]);
   }
 
   const run = (step: Step) => empty.runAs(step);

@@ -14,6 +14,7 @@ import { STEP_KEY, StepFixture, JOBS, STATEFUL_SET, KEY_SECRET } from "../../../
 import { refuses } from "../../../support/refuses.ts";
 import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
 import { printed } from "../../../support/printed.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const JOB = `${JOBS}/openbao-raft-key-proof`;
 
@@ -36,7 +37,7 @@ describe("step key-proof (hazard F24)", () => {
     await fixture.run(keyProof);
     assert.ok(count.seen > 2, `${count.seen} slices`);
     // The first slice's Job reports this size, from which the limit for an entry is derived (hazard I13).
-    assert.equal((await fixture.context.journal.done("key-proof"))?.observed["largest"], 2_000_000);
+    assert.equal((await resultOf(fixture.context, "key-proof"))?.observed["largest"], 2_000_000);
   });
 
   it("refuses the key of another store before the server is stopped, and removes the Job", async () => {
@@ -49,7 +50,7 @@ describe("step key-proof (hazard F24)", () => {
     );
     assert.ok(!error.message.includes(STEP_KEY));
     assert.equal(fixture.kube.peek(JOB), undefined);
-    assert.equal(await fixture.context.journal.done("key-proof"), undefined);
+    assert.equal(await resultOf(fixture.context, "key-proof"), undefined);
   });
 
   it("is already done for a key that it has proven, and runs again if the key has changed (hazard F26)", async () => {
@@ -157,7 +158,7 @@ describe("step key-proof (hazard F24)", () => {
           fixture.kube.put(KEY_SECRET, keySecretOf("0d".repeat(32), "theirs"));
       });
       await assert.rejects(runPhases(keyProof, ctx), /was changed while its key was being tested.*\[F26\]$/);
-      assert.equal(await ctx.journal.done("key-proof"), undefined);
+      assert.equal(await resultOf(ctx, "key-proof"), undefined);
     });
   });
 });

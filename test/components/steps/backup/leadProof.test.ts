@@ -18,6 +18,7 @@ import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepC
 import { printed } from "../../../support/printed.ts";
 import { refuses } from "../../../support/refuses.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const SUM = "ab".repeat(32);
 const DATA = { name: "data", mountPath: "/openbao/data" };
@@ -559,7 +560,7 @@ describe("a trial that key holders have unsealed (I52)", () => {
   async function afterTrial(api: ModelContent["more"], recorded: object = {}) {
     const found = await installed({ api, lacks: /late/ });
     const { fixture, run } = found;
-    const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
+    const proof = { ...(await resultOf(fixture.context, "key-proof"))?.observed, version: "2.4.0" };
     await fixture.done("key-proof", proof);
     await fixture.done("trial", { ...(await run({ unseal: "people" })), mounts: "m", ...recorded });
     await fixture.done("key-proof-cutover", { ...proof, mounts: "m", opener: "people" });

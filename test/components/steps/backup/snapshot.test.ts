@@ -14,6 +14,7 @@ import { refuses, refusesToAct } from "../../../support/refuses.ts";
 import { tempFolder } from "../../../support/tempFolder.ts";
 import { prints } from "../../../support/printed.ts";
 import { concealedKeys } from "../../../support/fixtures/concealedKeys.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 /** Writes a snapshot that was taken at `taken`, in milliseconds since 1970. */
 function writeSnapshot(file: string, taken: number): void {
@@ -47,7 +48,7 @@ describe("step snapshot, when the user replaces the given snapshot file with a n
       assert.equal(newer.result, "done");
       assert.equal(newer.observed["file"], join(folder, next));
       assert.notEqual(newer.observed["sha256"], first.observed["sha256"]);
-      const noted = await fixture.context.journal.done("snapshot");
+      const noted = await resultOf(fixture.context, "snapshot");
       assert.equal(noted?.observed["sha256"], newer.observed["sha256"]);
     });
 });

@@ -26,6 +26,7 @@ import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
 import { commandsOf, remedyOf } from "../../../../components/config/remedy.ts";
 import { refuses } from "../../../support/refuses.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const NS = "/api/v1/namespaces/openbao";
 
@@ -227,7 +228,7 @@ describe("the trial of stage cutover", () => {
   ) {
     const found = await listed({ hasPlugin });
     const { fixture, kube, before, run } = found;
-    const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
+    const proof = { ...(await resultOf(fixture.context, "key-proof"))?.observed, version: "2.4.0" };
     await fixture.done("key-proof", proof);
     await fixture.done("trial", { ...(await run(input)), mounts: "m", ...changed });
     await saveInventory(storeOf(kube), "cutover", before);
@@ -261,7 +262,7 @@ describe("the trial of stage cutover", () => {
     await again();
     assert.ok(rawStarts().includes(3));
     await fixture.done("key-proof-cutover", {
-      ...(await fixture.context.journal.done("key-proof"))?.observed,
+      ...(await resultOf(fixture.context, "key-proof"))?.observed,
       mounts: "other",
     });
     await again();
@@ -481,6 +482,6 @@ describe("a mount that was changed between the trial and the stop (F22)", () => 
     const { fixture, run } = await stoppedAfterTrial();
     jobsEndInTurn(fixture, CARRY, OTHER_TABLES, OTHER_TABLES);
     await refuses(run(), "F22", /changed OpenBao's mounts since the trial migration that has just run/);
-    assert.equal(await fixture.context.journal.done("carry"), undefined);
+    assert.equal(await resultOf(fixture.context, "carry"), undefined);
   });
 });

@@ -13,6 +13,7 @@ import {
 import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
 import { refuses, refusesToAct } from "../../../support/refuses.ts";
 import { scalings } from "../../../support/fixtures/stepFixtures.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 /** The cluster after step flip: the pod template is new, but the pod is still the old one. */
 function flipped(): StepFixture {
@@ -66,7 +67,7 @@ describe("step roll (hazards I4, I40)", () => {
       assert.equal(result, "done");
       assert.deepEqual(done.acts, ["0", "openbao-raft-carry", "1"]);
       assert.deepEqual(observed, { storageType: "raft", revision: "rev-2", node: "node-1" });
-      assert.equal((await done.fixture.context.journal.done("carry"))?.observed["entries"], 6);
+      assert.equal((await resultOf(done.fixture.context, "carry"))?.observed["entries"], 6);
     });
 
   it("refuses to start the server on Raft if both the file storage and its Raft copy were written to (F68)", async () => {

@@ -4,6 +4,7 @@ import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext
 import { refuses, refusesToAct } from "../../../support/refuses.ts";
 import { runPhases } from "../../../../components/steps/runStep.ts";
 import { jobsEnd } from "../../../support/fakes/jobsEnd.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 describe("step set-aside refuses before it writes anything", () => {
   it("if the server is still running on the old store (F22)", () =>
@@ -40,6 +41,6 @@ describe("step set-aside, when its Job refuses,", () => {
         entries.some(({ observed }) => "moved" in observed && observed.moved === 0),
         movedNothing,
       );
-      assert.equal(await fixture.context.journal.done("set-aside"), undefined);
+      assert.equal(await resultOf(fixture.context, "set-aside"), undefined);
     });
 });

@@ -10,6 +10,7 @@ import { annotated } from "../../../support/fixtures/rollbackFixture.ts";
 import { RAFT_VALUES, SCALE, StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { fixtures } from "../../../support/fixtures/stepFixtures.ts";
 import { refuses } from "../../../support/refuses.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const TRANSIT = [
   "inventory-cutover",
@@ -29,7 +30,7 @@ describe("a server config for Raft that was applied before the store was examine
         fixture.serverConfig(
           `storage "${storage}" { path = "/openbao/data" }\nlistener "tcp" { tls_disable = 1 }`,
         );
-      const recorded = await fixture.context.journal.done(step);
+      const recorded = await resultOf(fixture.context, step);
       await fixture
         .release(RAFT_VALUES, true)
         .rendered("raft")

@@ -3,6 +3,7 @@ import { OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient
 import { rotateKey } from "../../../../components/steps/harden/rotateKey.ts";
 import { failing, hardenFixture, NO_CONTENT, withData } from "../../../support/fixtures/hardenFixture.ts";
 import { STEP_KEY } from "../../../support/fixtures/stepContext.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const ROTATE = "POST sys/rotate";
 
@@ -23,7 +24,7 @@ describe("step rotate-key", () => {
       const { fixture, answers, run } = await restarted();
       answers[ROTATE] = () => reply;
       await assert.rejects(run(), says);
-      assert.equal(await fixture.context.journal.done("rotate-key"), undefined);
+      assert.equal(await resultOf(fixture.context, "rotate-key"), undefined);
     });
 
   it("does not rotate a second time if the rotation succeeded but its reply was lost", async () => {

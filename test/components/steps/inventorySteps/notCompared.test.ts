@@ -10,6 +10,7 @@ import { comparing } from "../../../support/fakes/comparing.ts";
 import type { ModelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { refuses } from "../../../support/refuses.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const NOT_COMPARED = /Not compared through the API: the content of 1 mount or path \(cloud\)/;
 
@@ -48,7 +49,7 @@ describe("the comparison of tokens and leases after the migration (F23)", () => 
   it("refuses if the server lists no token, because at least the token in use must be listed", async () => {
     const { context } = await comparing((content) => (content.tokens = []));
     await refuses(runPhases(compareStep("compare-verify"), context), "F23", /lists no token, but listed 2 /);
-    assert.equal(await context.journal.done("compare-verify"), undefined);
+    assert.equal(await resultOf(context, "compare-verify"), undefined);
   });
 
   it("only warns if no lease is left, because all of them may have expired", async () => {

@@ -12,6 +12,8 @@ import { modelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { trialJobs } from "../../../support/fakes/trialJobs.ts";
 import { pausedOnRaft, type Input } from "../../../support/fixtures/stepContext.ts";
 import { refuses } from "../../../support/refuses.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 const [OLD, TEAM, NEW] = [
   "https://old.example.test",
@@ -52,13 +54,13 @@ async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEA
     bao: (pod) => (pod === "trial" ? control(pod) : real(pod)),
   });
   const files = Object.keys(recorded).length > 0 ? "digest" : "";
-  const proof = (await fixture.context.journal.done("key-proof"))?.observed;
+  const proof = (await resultOf(fixture.context, "key-proof"))?.observed;
   await fixture.done("key-proof-cutover", { ...proof, issuerFiles: files });
   await recordOldIssuers(context());
   await fixture.done("stop");
   await fixture.done("fence-file-storage", { issuerFiles: files });
   server.issuers = {};
-  const pending = async () => pendingIssuers(await fixture.context.journal.entries())?.issuers;
+  const pending = async () => pendingIssuers(deriveState(await fixture.context.journal.entries()))?.issuers;
   const run = (input: Input = {}) => runPhases(restoreIssuer, context(input));
   return { fixture, server, oldStorage, jobs, ends, context, pending, run };
 }

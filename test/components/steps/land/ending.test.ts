@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { ending } from "../../../../components/steps/land/ending.ts";
 import { oneNode } from "../../../support/fixtures/stepContext.ts";
 import { findsDone, refusesToAct } from "../../../support/refuses.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 async function landed() {
   const fixture = oneNode("ending").rendered("raft");
@@ -32,7 +33,7 @@ describe("step ending, which prints the final summary,", () => {
       },
     };
     await fixture.run(ending);
-    const { version, storeUse } = (await fixture.context.journal.done("ending"))!.observed;
+    const { version, storeUse } = (await resultOf(fixture.context, "ending"))!.observed;
     assert.equal(version, "2.4.0");
     assert.deepEqual(storeUse, {
       removedMounts: { count: 2, mounts: ["ad/ (openldap)", "auth/people/ (ldap)"] },
@@ -74,7 +75,7 @@ describe("step ending, which prints the final summary,", () => {
     const said = fixture.said.join("\n");
     for (const words of [/kubectl --context eu patch pv audit /, /no snapshot/]) assert.match(said, words);
     assert.doesNotMatch(said, /patch pv data/);
-    const summary = (await fixture.context.journal.done("ending"))?.observed.lines;
+    const summary = (await resultOf(fixture.context, "ending"))?.observed.lines;
     assert.equal(summary?.join("\n"), said, "the summary of plain pulumi up has the commands, too");
   });
 });

@@ -12,6 +12,7 @@ import { ExternalFixture } from "../../../support/fixtures/externalFixture.ts";
 import { HelmFixture, STANDALONE } from "../../../support/fixtures/helmFixture.ts";
 import { raftValues, RELEASE, StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { withServiceValues } from "../../../support/fixtures/stepFixtures.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 const STEP = "service-values";
 const OFF = { publishNotReadyAddresses: false };
@@ -19,7 +20,7 @@ const [MAIN] = SERVICE_VALUES;
 
 const underFlux = () => withServiceValues(new StepFixture(STEP).release(raftValues(1), true));
 const releaseOf = ({ kube, context }: StepFixture) => readRelease(kube, context.input);
-const added = async ({ context }: StepFixture) => addedServiceValues(await context.journal.entries());
+const added = async ({ context }: StepFixture) => addedServiceValues(deriveState(await context.journal.entries()));
 
 async function restored(fixture: StepFixture) {
   await deliveryOf(fixture.context.input).restoreValues(fixture.context, await releaseOf(fixture));

@@ -14,6 +14,7 @@ import { modelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { trialJobs } from "../../../support/fakes/trialJobs.ts";
 import { asColleague } from "../../../support/takeOver/colleague.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
   const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });
@@ -49,7 +50,7 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
       "F78",
       /cannot be stored in file storage.*openbao-0 serves from Raft again.*rollback -- prod --one-node/s,
     );
-    assert.equal(otherModeRefusal(await fixture.context.journal.entries(), "one-node"), undefined);
+    assert.equal(otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node"), undefined);
   });
 
   it("restarts the server on Raft if the old file storage is damaged, and says that the next run builds a new one (F18)", async () => {
@@ -68,7 +69,7 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
     await assert.rejects(swap(fixture), /was killed/);
     assert.deepEqual(fixture.kube.writesTo(SCALE, "mergePatch"), []);
     assert.deepEqual(
-      commandsOf(otherModeRefusal(await fixture.context.journal.entries(), "one-node")?.remedy ?? []),
+      commandsOf(otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node")?.remedy ?? []),
       [rollback("keep-writes")],
     );
   });

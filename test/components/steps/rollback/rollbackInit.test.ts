@@ -8,6 +8,7 @@ import { CLAIM, keySecretOf } from "../../../support/fixtures/emptyStoreFixture.
 import { KEY_SECRET, type StepFixture, SECRETS } from "../../../support/fixtures/stepContext.ts";
 import { moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
 import { refuses } from "../../../support/refuses.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const COPY = keyBackupName({ name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" });
 const keys = (of: string) => keySecretOf(`unseal-key of ${of}`, `root-token of ${of}`);
@@ -41,7 +42,7 @@ describe("step rollback-init", () => {
       ({ path }) => path === KEY_SECRET && void fixture.kube.put(path, keys("another store")),
     );
     await refuses(runPhases(rollbackInit, context), "F26", /was changed after the old keys were put back/);
-    assert.equal(await context.journal.done("rollback-init"), undefined);
+    assert.equal(await resultOf(context, "rollback-init"), undefined);
   });
 
   it("resets the record of the initialisation, so that a later migration may initialise its own store (F67)", async () => {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../../components/steps/runStep.ts";
 import type { AnyContext } from "../../../../components/run/step.ts";
-import { rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { rollbackKey } from "../../../../components/steps/rollback/rollbackKey.ts";
 import { KEY_SECRET, StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
@@ -10,6 +9,7 @@ import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
 import { rejection } from "../../../support/refuses.ts";
 import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
 import { printed } from "../../../support/printed.ts";
+import { readState } from "../../../../components/run/state/readState.ts";
 
 const COPY = "openbao-unseal-before-reseed";
 const keys = (unsealKey: string) => keySecretOf(unsealKey, "of-a-test");
@@ -54,7 +54,7 @@ describe("the keys of the old file storage, in the rollback of a reseed (F24)", 
       const error = await rejection(runPhases(rollbackKey, context));
       assert.match(error.message, why);
       assert.match(printed(error), /Nothing was stopped \[F24\]\n[^]*openbao-migration:rollback false$/);
-      assert.equal(rollbackState(await fixture.context.journal.entries()).cancellable, "now");
+      assert.equal((await readState(fixture.context)).rollback.cancellable, "now");
     });
 
   it("are read from the key Secret if no copy was made when the store was set aside", async () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { wantedReplicas } from "../../../../components/release/release.ts";
-import { rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
 import { rollbackOneNode } from "../../../../components/steps/rollback/rollbackOneNode.ts";
 import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter.ts";
 import { PODS, RELEASE, SCALE } from "../../../support/fixtures/stepContext.ts";
 import { VotersFixture } from "../../../support/fixtures/votersFixture.ts";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 async function begun(): Promise<VotersFixture> {
   const raft = new VotersFixture("openbao-0");
@@ -49,6 +49,6 @@ describe("step rollback-one-node", () => {
       entries.map(({ step }) => step),
       ["pause", "rollback-one-node"],
     );
-    assert.equal(rollbackState(entries).underWay, false);
+    assert.equal(deriveState(entries).rollback.isUnderWay, false);
   });
 });

@@ -4,6 +4,7 @@ import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd.ts";
 import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
 import { findsDone, refusesToAct } from "../../../support/refuses.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 describe("the Job of step rollback-set-aside", () => {
   it("runs on the follower's own volume, and the claim's UID is recorded in the journal (hazard I33)", async () => {
@@ -11,7 +12,7 @@ describe("the Job of step rollback-set-aside", () => {
     fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
     await fixture.run(rollbackSetAside);
     assert.deepEqual(claimsOfJobs(fixture), ["data-openbao-1"]);
-    assert.equal((await fixture.context.journal.done("rollback-set-aside-1"))?.observed["claimUid"], "u1");
+    assert.equal((await resultOf(fixture.context, "rollback-set-aside-1"))?.observed["claimUid"], "u1");
     fixture.kube.writes.length = 0;
     await findsDone(rollbackSetAside, fixture);
   });

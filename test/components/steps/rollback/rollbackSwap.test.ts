@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap.ts";
-import { otherModeRefusal, rollbackState } from "../../../../components/run/state/rollbackProgress.ts";
+import { otherModeRefusal } from "../../../../components/run/state/rollbackProgress.ts";
 import { refuses, refusesToAct } from "../../../support/refuses.ts";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture.ts";
 import { JOBS } from "../../../support/fixtures/stepContext.ts";
 import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd.ts";
+import { resultOf, readState } from "../../../../components/run/state/readState.ts";
+import { deriveState } from "../../../../components/run/state/deriveState.ts";
 
 describe("step rollback-swap", () => {
   it("moves no file while a pod exists or may start (hazard F22)", async () => {
@@ -34,7 +36,7 @@ describe("step rollback-swap, when it runs its Job,", () => {
   it("refuses if the Job reports that both the file storage and Raft were written to (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 27, { problem: "both-have-been-live" });
     await assert.rejects(fixture.run(rollbackSwap), /each has data that the other lacks.*\[F68\]/);
-    assert.equal(await fixture.context.journal.done("rollback-swap"), undefined);
+    assert.equal(await resultOf(fixture.context, "rollback-swap"), undefined);
   });
 
   it("refuses if the Job finds no keyring, prints the commands for staying on Raft, and lets the rollback be cancelled (hazard F68)", async () => {
@@ -44,7 +46,7 @@ describe("step rollback-swap, when it runs its Job,", () => {
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0"] });
     const remedy = /Nothing was moved.*-n openbao scale statefulset openbao --replicas=3.*:rollback false/s;
     await refuses(fixture.run(rollbackSwap), "I18", remedy);
-    assert.equal(rollbackState(await fixture.context.journal.entries()).cancellable, "when-serving");
+    assert.equal((await readState(fixture.context)).rollback.cancellable, "when-serving");
   });
 
   it("prints the command to scale back to three replicas after a failed Job, even if somebody had already scaled the cluster to 0 (hazard F68)", async () => {
@@ -60,6 +62,6 @@ describe("step rollback-swap, when it runs its Job,", () => {
       "F18",
       /power failure.*--replicas=1.*npm run rollback -- prod$/s,
     );
-    assert.equal(otherModeRefusal(await fixture.context.journal.entries(), "keep-writes"), undefined);
+    assert.equal(otherModeRefusal(deriveState(await fixture.context.journal.entries()), "keep-writes"), undefined);
   });
 });

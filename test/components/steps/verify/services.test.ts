@@ -10,6 +10,7 @@ import { STATEFUL_SET } from "../../../support/fixtures/gateFixture.ts";
 import { fakeServer, intercepted } from "../../../support/fakes/fakeOpenBao.ts";
 import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/fakes/jobsEnd.ts";
 import { logTo } from "../../../support/printed.ts";
+import { resultOf } from "../../../../components/run/state/readState.ts";
 
 const LOG = "audit.log";
 const NS = "/api/v1/namespaces/openbao";
@@ -154,7 +155,7 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
     it(`refuses, and leaves no Job behind, if a follower's ${what} (F35, F36)`, async () => {
       const fixture = cluster([well, well, end]);
       await assert.rejects(fixture.run(services), { name: "Refused", message: says });
-      assert.equal(await fixture.context.journal.done("services"), undefined);
+      assert.equal(await resultOf(fixture.context, "services"), undefined);
       assert.deepEqual([made(fixture).length, await left(fixture)], [3, []]);
     });
 

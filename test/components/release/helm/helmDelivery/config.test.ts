@@ -104,7 +104,7 @@ describe("a plain Helm values file in stage land", () => {
       replicas: 3,
       themes: [],
       files: [],
-      journal: [],
+      journal: recordsOf([]),
     };
     assert.match(pullRequestText({ ...request, delivery: "helm" }), /so that the next Helm upgrade/);
     assert.doesNotMatch(pullRequestText({ ...request, delivery: "helm" }), /Flux/);

@@ -12,6 +12,7 @@ import { EmptyStoreFixture, keySecretOf } from "../../../../support/fixtures/emp
 import { KEY_SECRET } from "../../../../support/fixtures/stepContext.ts";
 import { refuses } from "../../../../support/refuses.ts";
 import { packed, snapshotParts } from "../../../../support/fixtures/snapshotFile.ts";
+import { resultOf } from "../../../../../components/run/state/readState.ts";
 
 const COPY = /jobs\/openbao-raft-final-snapshot$/;
 const SCALE = /statefulsets\/openbao\/scale$/;
@@ -30,7 +31,7 @@ describe("step restore, if the machine with the snapshot files is lost after the
     empty.server.before.length = 0;
   }
 
-  const newest = async () => String((await empty.context.journal.done("final-snapshot"))?.observed["file"]);
+  const newest = async () => String((await resultOf(empty.context, "final-snapshot"))?.observed["file"]);
 
   const written = (path: RegExp) => empty.kube.writes.filter((write) => path.test(write.path)).length;
 

@@ -17,6 +17,7 @@ import { tempFolder } from "../../../../support/tempFolder.ts";
 import { prints } from "../../../../support/printed.ts";
 import { concealedKeys } from "../../../../support/fixtures/concealedKeys.ts";
 import { conceal } from "../../../../../components/openbao/keys/concealed.ts";
+import { resultOf } from "../../../../../components/run/state/readState.ts";
 
 const COPY = "openbao-raft-final-snapshot";
 const ASIDE = "openbao-raft-set-aside";
@@ -63,7 +64,7 @@ describe("after step final-snapshot has saved a snapshot of the old Raft server 
     });
   }
 
-  const newest = async () => (await fixture.context.journal.done("final-snapshot"))?.observed["file"];
+  const newest = async () => (await resultOf(fixture.context, "final-snapshot"))?.observed["file"];
 
   it("no new snapshot is taken if the StatefulSet has not been scaled since", async () => {
     assert.equal((await run(finalSnapshot)).result, "already-done");

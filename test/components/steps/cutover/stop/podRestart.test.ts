@@ -23,6 +23,7 @@ import {
 import { fixtures } from "../../../../support/fixtures/stepFixtures.ts";
 import { podOfJob } from "../../../../support/fakes/jobsEnd.ts";
 import { printed } from "../../../../support/printed.ts";
+import { resultOf } from "../../../../../components/run/state/readState.ts";
 
 const SCRIPTS = `${SECRETS}/${SCRIPTS_SECRET}`;
 const BY_JOB = ["scale 0", "job", "scale 1"];
@@ -61,7 +62,7 @@ async function cutover(status: object = COPIED) {
       for (const step of [stop, ...stop.next!(MIGRATION_METHODS.migrate)])
         await runPhases(step, contextOf(step.id, "colleague"));
     },
-    recorded: async () => (await context.journal.done("carry"))?.observed,
+    recorded: async () => (await resultOf(context, "carry"))?.observed,
     isSealed: () => fixture.servers["openbao-0"]!.seal["sealed"],
   };
 }

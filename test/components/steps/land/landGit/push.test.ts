@@ -7,6 +7,7 @@ import { Refused } from "../../../../../components/run/step.ts";
 import { landGit } from "../../../../../components/steps/land/landGit.ts";
 import { LandingCheckout, putHook } from "../../../../support/fixtures/landingCheckout.ts";
 import { StepFixture } from "../../../../support/fixtures/stepContext.ts";
+import { resultOf } from "../../../../../components/run/state/readState.ts";
 
 describe("step land-git with a remote repository (hazard F69)", () => {
   let made: LandingCheckout;
@@ -62,7 +63,7 @@ describe("step land-git with a remote repository (hazard F69)", () => {
   it("fails with the remote's message if the push is rejected, and pushes in the next run", async () => {
     const hook = putHook(origin(), "pre-receive", "echo branch is protected >&2\nexit 1");
     await refused(/branch is protected/);
-    assert.equal(await fixture.context.journal.done("land-git"), undefined);
+    assert.equal(await resultOf(fixture.context, "land-git"), undefined);
     rmSync(hook);
     const { result, observed } = await run();
     assert.deepEqual([result, observed["pushed"]], ["done", true]);

@@ -11,7 +11,6 @@ import {
 import { permissionName } from "../../../../../components/cluster/permission.ts";
 import { land } from "../../../../../components/checkout/landing.ts";
 import { pauseBroken } from "../../../../../components/release/pause/pauseRecord.ts";
-import { rollbackState } from "../../../../../components/run/state/rollbackProgress.ts";
 import { runPhases } from "../../../../../components/steps/runStep.ts";
 import { pause } from "../../../../../components/steps/cutover/pause.ts";
 import { resume } from "../../../../../components/steps/land/resume.ts";
@@ -29,6 +28,7 @@ import { fluxRelease } from "../../../../../components/release/flux/helmRelease.
 import { helmLanding } from "../../../../../components/release/helm/helmLanding.ts";
 import { gitValuesOf } from "../../../../../components/checkout/gitValues.ts";
 import { NotMerged } from "../../../../../components/run/awaitedMerge.ts";
+import { readState } from "../../../../../components/run/state/readState.ts";
 
 const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
 const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
@@ -178,7 +178,7 @@ describe("step resume, with the values deployed from Git (hazard F69),", () => {
     offer("sha256:2");
     applies = { standalone: { enabled: true } };
     await awaitsMerge(run(), /server\.standalone\.enabled/, push);
-    assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
+    assert.notEqual((await readState(fixture.context)).phase.name, "landed");
     offer("sha256:3");
     applies = { standalone: { enabled: false } };
     assert.equal((await run()).result, "done");
@@ -313,7 +313,10 @@ describe("step resume, with the values deployed from Git (hazard F69),", () => {
 
   it("does not count the migration as landed after it had to suspend Flux again, and still notices if somebody ends the pause (F53, F67)", async () => {
     await squashMerge(bare, GIT.branch);
-    const landedAt = async () => rollbackState(await fixture.context.journal.entries()).landedAt;
+    const landedAt = async () => {
+ const { phase } = await readState(fixture.context);
+ return phase.name === "landed" ? phase.at : undefined;
+ };
     applies = { standalone: { enabled: true } };
     await refused(/suspended again/);
     assert.equal(await landedAt(), undefined);

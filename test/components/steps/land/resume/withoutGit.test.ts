@@ -9,7 +9,6 @@ import { landGit } from "../../../../../components/steps/land/landGit.ts";
 import { resume } from "../../../../../components/steps/land/resume.ts";
 import { compareLandedValues } from "../../../../../components/steps/land/landedValues.ts";
 import { readRelease } from "../../../../../components/release/releaseReader.ts";
-import { rollbackState } from "../../../../../components/run/state/rollbackProgress.ts";
 import { followGit } from "./followGit.ts";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
 import { StepFixture, RELEASE, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
@@ -18,6 +17,7 @@ import { fakeServer, peer } from "../../../../support/fakes/fakeOpenBao.ts";
 import { tempFolder } from "../../../../support/tempFolder.ts";
 import { logTo } from "../../../../support/printed.ts";
 import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../../components/chart/modes.ts";
+import { readState } from "../../../../../components/run/state/readState.ts";
 
 const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
 const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
@@ -145,7 +145,7 @@ describe("stage land without a Git checkout", () => {
       Object.assign(fixture.servers[`openbao-${pod}`]!, change);
       await assert.rejects(runPhases(resume, context("resume")), new RegExp(`${words.source}.*\\[F43\\]`));
       assert.deepEqual([peek(OWNER).spec.suspend, peek(RELEASE).spec.suspend], [true, true]);
-      assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
+      assert.notEqual((await readState(fixture.context)).phase.name, "landed");
       fixture.threeVoters();
       assert.equal((await runPhases(resume, context("resume"))).result, "done");
     });
@@ -166,7 +166,7 @@ describe("stage land without a Git checkout", () => {
     fixture.kube.put(revisionPath(3), releaseSecret({ revision: 3, values: {}, manifest }));
     await assert.rejects(runPhases(resume, context("resume")), /spec\.replicas \(different\).*\[I39\]/);
     assert.equal(peek(RELEASE).spec.suspend, true);
-    assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
+    assert.notEqual((await readState(fixture.context)).phase.name, "landed");
   });
 
   it("leaves Flux suspended, and prints the values again, while Flux's source has no newer commit (F69)", async () => {

@@ -1,19 +1,13 @@
 // Lists the copies of the secrets that the migration has left on the servers' volumes, and how to remove each. All of
 // them are encrypted, but the unseal key of their time opens them, also after stage harden.
-import {
-  currentEntries,
-  isEntryOf,
-  lastDone,
-  ONE_NODE_END,
-  ROLLBACK_END,
-  type JournalEntry,
-} from "../cluster/journal.ts";
-import { at } from "../cluster/fields.ts";
-import { isFollowerStep } from "../cluster/stepIds.ts";
-import { docsPath, kubectl, own, setConfig, type Command } from "../config/commands.ts";
-import type { MigrationConfig } from "../config/configSchema.ts";
-import { rollbackState } from "./state/rollbackProgress.ts";
-import { hasRun } from "./setAside.ts";
+import { isEntryOf, ONE_NODE_END, ROLLBACK_END, type JournalEntry } from "../../cluster/journal.ts";
+import { at } from "../../cluster/fields.ts";
+import { isFollowerStep } from "../../cluster/stepIds.ts";
+import { docsPath, kubectl, own, setConfig, type Command } from "../../config/commands.ts";
+import type { MigrationConfig } from "../../config/configSchema.ts";
+import { hasRun } from "../setAside.ts";
+import { currentState } from "./deriveState.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
 
 const FOLDER = ".openbao-raft-migration";
 const PAGE = "rollback.md#copies-that-stay-behind";
@@ -86,7 +80,7 @@ export function remainingCopies(
   const ordinals = history.flatMap(
     ({ step }) => /^(?:follower|rollback-set-aside)-(\d)$/.exec(step)?.[1] ?? [],
   );
-  const isRollingBack = rollbackState(currentEntries(history)).underWay;
+  const isRollingBack = currentState(history).rollback.isUnderWay;
   return [...new Set([0, ...ordinals.map(Number)])].sort().flatMap((ordinal) => {
     const name = `data-${config.release}-${ordinal}`;
     const claim = claims === undefined ? { name, uid: "" } : claims.find((one) => one.name === name);
@@ -119,8 +113,8 @@ function onFirstVolume(
   config: MigrationConfig,
   volume: Volume,
 ): RemainingCopy[] {
-  const current = currentEntries(history);
-  const cleanup = lastDone(current, "cleanup-file-data");
+  const migration = currentState(history);
+  const cleanup = migration.step("cleanup-file-data").result;
   const left = cleanup?.observed.left;
   if (left !== undefined)
     return byHand(
@@ -130,13 +124,13 @@ function onFirstVolume(
 
   const last = (test: (entry: JournalEntry) => boolean): string | undefined => history.findLast(test)?.time;
   const isSwap = isEntryOf("rollback-swap", "done");
-  const carried = current.findLast(isEntryOf("carry", "done", "found"))?.time;
+  const carried = migration.step("carry").outcome?.time;
   const awaitsCleanup = cleanup === undefined && isOn(volume.claim, carried);
-  const { landedAt, setAsideFrom } = rollbackState(current);
-  const oldStore = current.findLast(isEntryOf("set-aside", "done", "found"))?.time;
+  const landedAt = migration.phase.name === "landed" ? migration.phase.at : undefined;
+  const oldStore = migration.step("set-aside").outcome?.time;
   const copies: Left[] = [
     // Until stage land, the old store of a restore or a reseed is the way back.
-    [setAsideFrom === "file" ? "old-files" : "old-raft", landedAt && oldStore],
+    [migration.oldStore.setAsideFrom === "file" ? "old-files" : "old-raft", landedAt && oldStore],
     ["rolled-back", last((entry) => isSwap(entry) && entry.observed.moved !== 0)],
     ["superseded", last(({ observed }) => at(observed, "superseded") === true)],
     [
@@ -144,7 +138,7 @@ function onFirstVolume(
       last(({ observed }) => at(observed, "emptying") !== undefined && Boolean(at(observed, "aside"))),
     ],
   ];
-  const usesBackup = landedAt === undefined && current.some(isEntryOf("file-copy"));
+  const usesBackup = landedAt === undefined && migration.step("file-copy").hasRun;
   if (!awaitsCleanup)
     copies.push(
       ["backup", cleanup !== undefined || usesBackup ? undefined : last(isEntryOf("file-copy", "done"))],
@@ -188,7 +182,7 @@ function onFollower(
       step === `follower-${ordinal}` ||
       (ordinal < replicas && (isFollowerStep(step) || step === "ask-replicas")),
   );
-  if (ended >= 0 && volume.isUnused && !mayRun && hasRun(history, ordinal)) {
+  if (ended >= 0 && volume.isUnused && !mayRun && hasRun(recordsOf(history), ordinal)) {
     if (!isOn(volume.claim, history[ended]?.time)) return [];
     return [
       {

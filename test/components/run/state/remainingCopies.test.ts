@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { textsAt } from "../../../components/cluster/fields.ts";
-import type { EntryKind, JournalEntry } from "../../../components/cluster/journal.ts";
+import { textsAt } from "../../../../components/cluster/fields.ts";
+import type { EntryKind, JournalEntry } from "../../../../components/cluster/journal.ts";
 import {
   remainingCopies,
   type ClaimIdentity,
   type RemainingCopy,
-} from "../../../components/run/remainingCopies.ts";
-import { configOf } from "../../support/fixtures/gateFixture.ts";
-import { tempFolder } from "../../support/tempFolder.ts";
+} from "../../../../components/run/state/remainingCopies.ts";
+import { configOf } from "../../../support/fixtures/gateFixture.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 
 type Entry = readonly [step: string, observed?: object, beat?: EntryKind];
 
