@@ -1,6 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ConfigResult } from "../config/readConfig.ts";
-import type { JournalEntry } from "../cluster/journal.ts";
 import { type KubeReader, kubeReader } from "../cluster/kubeClient.ts";
 import { grpcDebugWarning } from "../local/nodeEnvironment.ts";
 import { outlastLease } from "./abandonedLease.ts";

@@ -25,17 +25,6 @@ export function waiverOf(
  */
 const MAX_WAIVER_DAYS = 90;
 
-/** The checks of earlier releases that no longer exist. A waiver that names one is accepted, and has no effect. */
-const RETIRED_CHECKS: readonly string[] = [
-  "plain-service-clients",
-  "image-present",
-  "unsealer-egress",
-  "cron-jobs",
-  "key-file-restart",
-  "pod-webhooks",
-  "push-secrets",
-];
-
 /** The lifetime, in days, of a waiver that a remedy suggests. */
 const OFFERED_DAYS = 30;
 
@@ -125,7 +114,7 @@ export function waiverFindings(
     return row !== undefined && ["DONE", ...notStopping].includes(row.outcome) && hasExpired(waiver, now);
   };
   const findings = waivers.flatMap((waiver, index) => {
-    if (waiver === UNREADABLE_WAIVER || RETIRED_CHECKS.includes(waiver.check) || isIdle(waiver)) return [];
+    if (waiver === UNREADABLE_WAIVER || isIdle(waiver)) return [];
     const fault = waiverProblem(waiver, index, waivers, checks, rows, now);
     return fault === undefined ? [] : [{ key: configKey(`waivers[${index}]`), ...fault }];
   });

@@ -1,7 +1,7 @@
 import { objectIn, type JsonObject, type Reading } from "./inventoryReader.ts";
 import type { InventoryWalk, Place } from "./inventoryWalk.ts";
 import type { EntryKind } from "./entries.ts";
-import { NOT_SET, queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads.ts";
+import { NOT_SET, readOptionalSetting, type OptionalSetting } from "./optionalSettings.ts";
 import { normaliseSettings, without } from "./settledFields.ts";
 import { probeKey } from "./transitProbe.ts";
 
@@ -22,8 +22,6 @@ interface Collection {
    * by name only, and their digests must stay the same. It is only used without `item`.
    */
   readonly hasSettingsItem?: boolean;
-  /** True if the collection is reported as not compared when the token may not read it. */
-  readonly isOptional?: boolean;
 }
 
 interface Shape {
@@ -33,7 +31,7 @@ interface Shape {
    * True if the server tests the settings before it returns them, by contacting an issuer or reading a file.
    */
   readonly triesSettings?: boolean;
-  /** Further configuration paths, which are reported as not compared when the token may not read them. */
+  /** Further configuration paths, which may have defaults, or fields that change on their own. */
   readonly optionalSettings?: readonly OptionalSetting[];
   /** Configuration paths that the server never returns. They are always reported as not compared. */
   readonly writeOnly?: readonly string[];
@@ -41,12 +39,11 @@ interface Shape {
 }
 
 const simpleCollection = (list: string): Collection => ({ list, item: `${list}/` });
-const optionalCollection = (list: string): Collection => ({ ...simpleCollection(list), isOptional: true });
 
 const JWT: Shape = {
   settings: ["config"],
   triesSettings: true,
-  collections: [simpleCollection("role"), optionalCollection("cel/role")],
+  collections: [simpleCollection("role"), simpleCollection("cel/role")],
 };
 
 /** The field of a static role that changes whenever the server rotates its password. */
@@ -55,9 +52,9 @@ const CHANGED_BY_ROTATION = ["last_vault_rotation"];
 const LDAP_ENGINE: Shape = {
   optionalSettings: [{ path: "config", drop: ["last_bind_password_rotation"] }],
   collections: [
-    optionalCollection("role"),
-    { ...optionalCollection("static-role"), drop: CHANGED_BY_ROTATION },
-    optionalCollection("library"),
+    simpleCollection("role"),
+    { ...simpleCollection("static-role"), drop: CHANGED_BY_ROTATION },
+    simpleCollection("library"),
   ],
 };
 
@@ -67,7 +64,7 @@ export const AUTH_SHAPES: Readonly<Record<string, Shape>> = {
   // Only the names of CRLs are compared, because the server downloads those that have a URL again by itself.
   cert: {
     settings: ["config"],
-    collections: [simpleCollection("certs"), { list: "crls", isOptional: true }],
+    collections: [simpleCollection("certs"), { list: "crls" }],
   },
   jwt: JWT,
   kerberos: { settings: ["config", "config/ldap"], collections: [simpleCollection("groups")] },
@@ -91,7 +88,7 @@ export const ENGINE_SHAPES: Readonly<Record<string, Shape>> = {
       { list: "static-roles", hasSettingsItem: true, drop: CHANGED_BY_ROTATION },
     ],
   },
-  kubernetes: { optionalSettings: [{ path: "config" }], collections: [optionalCollection("roles")] },
+  kubernetes: { optionalSettings: [{ path: "config" }], collections: [simpleCollection("roles")] },
   ldap: LDAP_ENGINE,
   openldap: LDAP_ENGINE,
   pki: {
@@ -115,13 +112,13 @@ export const ENGINE_SHAPES: Readonly<Record<string, Shape>> = {
       { list: "issuers", item: "issuer/" },
       { list: "keys", item: "key/" },
       simpleCollection("roles"),
-      optionalCollection("cel/roles"),
+      simpleCollection("cel/roles"),
     ],
   },
   rabbitmq: {
     optionalSettings: [{ path: "config/lease" }],
     writeOnly: ["config/connection"],
-    collections: [optionalCollection("roles")],
+    collections: [simpleCollection("roles")],
   },
   ssh: {
     settings: ["config/ca"],
@@ -232,11 +229,7 @@ function noteSetting(walk: InventoryWalk, place: Place, { status, data }: Readin
 }
 
 function readCollection(walk: InventoryWalk, kind: EntryKind, mount: string, collection: Collection): void {
-  const queue = (read: () => Promise<void>): void =>
-    collection.isOptional === true
-      ? queueOptionalRead(walk, mount + collection.list, read)
-      : walk.later(read);
-  queue(async () => {
+  walk.later(async () => {
     for (const key of await listNames(walk, mount, collection.list, collection.item)) {
       if (collection.item === undefined) {
         const place: Place = { kind, mount, path: `${collection.list}/${key}` };
@@ -245,16 +238,16 @@ function readCollection(walk: InventoryWalk, kind: EntryKind, mount: string, col
         continue;
       }
       const path = collection.item + key;
-      queue(() => walk.noteRead({ kind, mount, path }, (data) => normaliseSettings(data, collection.drop)));
+      walk.later(() => walk.noteRead({ kind, mount, path }, (data) => normaliseSettings(data, collection.drop)));
       for (const also of collection.also ?? []) {
-        queue(() => walk.noteRead({ kind, mount, path: `${path}/${also}` }, normaliseSettings));
+        walk.later(() => walk.noteRead({ kind, mount, path: `${path}/${also}` }, normaliseSettings));
       }
     }
   });
 }
 
-function readSettingsItem(walk: InventoryWalk, named: Place, { list, drop }: Collection): void {
-  queueOptionalRead(walk, named.mount + list, async () => {
+function readSettingsItem(walk: InventoryWalk, named: Place, { drop }: Collection): void {
+  walk.later(async () => {
     const { status, data } = await walk.read(named.mount + named.path);
     const place: Place = { ...named, path: `${named.path}/settings` };
     if (status === 200) walk.noteContent(place, normaliseSettings(data, drop));

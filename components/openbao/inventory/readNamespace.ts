@@ -1,6 +1,6 @@
 import { objectIn, type JsonObject } from "./inventoryReader.ts";
 import type { InventoryWalk, Place } from "./inventoryWalk.ts";
-import { queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads.ts";
+import { readOptionalSetting, type OptionalSetting } from "./optionalSettings.ts";
 import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections.ts";
 import { readKv1, readKv2 } from "./readKv.ts";
 import { normaliseSettings, without } from "./settledFields.ts";
@@ -149,8 +149,7 @@ async function readChildren(walk: InventoryWalk): Promise<void> {
 /**
  * Reads system settings other than mounts, policies and quotas. Defaults that every new store has are
  * skipped, because a migration that starts with an empty store (reseed) would otherwise have to list them in
- * its config. If the token may not read a setting, it is reported as not compared and the content inventory
- * continues.
+ * its config.
  */
 function readSettings(walk: InventoryWalk): void {
   queueSystemRead(walk, "workflows/manage", async (path) => {
@@ -180,7 +179,7 @@ function readSettings(walk: InventoryWalk): void {
 }
 
 function queueSystemRead(walk: InventoryWalk, path: string, read: (path: string) => Promise<void>): void {
-  queueOptionalRead(walk, `sys/${path}`, () => read(path));
+  walk.later(() => read(path));
 }
 
 /**

@@ -11,9 +11,8 @@ import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceS
 import { requestNow } from "../flux/fluxPause.ts";
 import { annotateResourceSet } from "../flux/fluxCommands.ts";
 import { currentState } from "../../run/state/deriveState.ts";
-import type { MigrationState } from "../../run/state/migrationState.ts";
 import { readState } from "../../run/state/readState.ts";
-import { recordsOf } from "../../cluster/stepRecords.ts";
+import { recordsOf, type StepRecords } from "../../cluster/stepRecords.ts";
 
 /** An object that can be suspended: a Kustomization, a HelmRelease or a CronJob. */
 export interface Suspendable extends KubeObject {

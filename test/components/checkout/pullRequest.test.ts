@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal.ts";
 import { pullRequestText, type PullRequest } from "../../../components/checkout/pullRequest.ts";
+import { recordsOf } from "../../../components/cluster/stepRecords.ts";
 
 const entry = (
   step: string,

@@ -145,8 +145,7 @@ export const configChecks: readonly Check[] = [
         );
         const certain = missing.filter((one) => one.isDownloaded !== true && !isLeftToTrial(state, one));
         if (missing.length === 0) return pass("no file exists only on the first server's volumes", expected);
-        // The verdict is not "pass", because the config is rejected if it waives a check that passes, and earlier releases
-        // needed a waiver here.
+        // The verdict is not "pass", because only the trial shows whether those files are created.
         if (certain.length === 0)
           return notApplicable(`a new server or its init containers may create ${describePaths(missing)}`);
         const areLogs = certain.every(({ setting }) => setting === "file_path");

@@ -9,6 +9,7 @@ import type { Inventory } from "../../../../components/openbao/inventory/entries
 import { PROJECT_ROOT } from "../../../../components/config/projectRoot.ts";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { rejection } from "../../../support/refuses.ts";
+import { TokenRefused } from "../../../../components/openbao/inventory/inventoryReader.ts";
 
 /** The limit of Node's heap in MiB. The whole program may use 512 MB. */
 const HEAP = 256;
@@ -174,13 +175,10 @@ describe("takeInventory", () => {
     ]);
   });
 
-  it("lists a server setting as not compared if the token may not read it", async () => {
+  it("fails for a server setting if the token may not read it", async () => {
     const bao = new ModelOpenBao(modelContent());
     bao.planted.set("sys/config/cors", 403);
-    assert.deepEqual((await take(bao)).notCompared, [
-      "cloud/ (cloud)",
-      "sys/config/cors (the token may not read it)",
-    ]);
+    await assert.rejects(take(bao), TokenRefused);
   });
 
   it("marks an item that cannot be read as unreadable, and continues", async () => {

@@ -4,6 +4,7 @@ import type { Inventory } from "../../../../components/openbao/inventory/entries
 import { expectedRequests } from "../../../../components/openbao/inventory/expectedRequests.ts";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { TokenRefused } from "../../../../components/openbao/inventory/inventoryReader.ts";
 
 const mounts = (...types: string[]): object =>
   Object.fromEntries(types.map((type) => [`${type}/`, { type, uuid: type, accessor: type }]));
@@ -63,19 +64,17 @@ describe("the inventory of the settings of engines and of the server", () => {
       assert.deepEqual(await differingItems(changed), [itemOf(path)]);
     });
 
-    it(`reports ${path} as not compared if the token may not read it, without the item's name`, async () => {
+    it(`fails if the token may not read ${path}, without the item's name`, async () => {
       const bao = serverWith(SETTINGS);
       bao.planted.set(path, 403);
-      const { notCompared } = await take(bao);
-      assert.ok(notCompared.includes(`${path.replace(/\/one$/, "")} (the token may not read it)`));
+      await assert.rejects(take(bao), (error) => error instanceof TokenRefused && !/\/one\b/.test(error.message));
     });
   }
 
-  it("reports an optional collection as not compared, and leaves out its items, if the token may not list it", async () => {
+  it("fails if the token may not list a collection", async () => {
     const bao = serverWith(SETTINGS);
     bao.planted.set("auth/cert/crls", 403);
-    assert.ok((await take(bao)).notCompared.includes("auth/cert/crls (the token may not read it)"));
-    assert.deepEqual(await differingItems(bao), ["auth/cert/crls/one"]);
+    await assert.rejects(take(bao), TokenRefused);
   });
 
   it("marks a setting as unreadable if reading it fails", async () => {

@@ -3,6 +3,7 @@ import { takeInventory } from "../../../../components/openbao/inventory/inventor
 import { OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient.ts";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { simulateTime } from "../../../support/simulatedTime.ts";
+import { TokenRefused } from "../../../../components/openbao/inventory/inventoryReader.ts";
 
 const TOP = "sys/workflows/manage/";
 const WORKFLOWS = ["shop", "shop/eu/look", "shop/pay"];
@@ -38,7 +39,6 @@ async function inventoryOf(scanStatus: number, lists: Record<string, string[]> =
 describe("the inventory's workflows", () => {
   simulateTime();
   const ALL = { names: WORKFLOWS, notCompared: [] };
-  const FORBIDDEN = { names: [], notCompared: ["sys/workflows/manage (the token may not read it)"] };
 
   it("include those in folders, which a scan finds", async () =>
     assert.deepEqual(await inventoryOf(200), ALL));
@@ -46,9 +46,9 @@ describe("the inventory's workflows", () => {
   it("are listed folder by folder on OpenBao 2.7.3 and newer, if the token may not scan", async () =>
     assert.deepEqual(await inventoryOf(403, WHOLE_PATHS), ALL));
 
-  it("are reported as not compared if the token may not scan, and the server cannot list a folder", async () => {
-    assert.deepEqual(await inventoryOf(403), FORBIDDEN);
-    assert.deepEqual(await inventoryOf(403, { "": ["shop", "shop"] }), FORBIDDEN);
+  it("are refused if the token may not scan, and the server cannot list a folder", async () => {
+    await assert.rejects(inventoryOf(403), TokenRefused);
+    await assert.rejects(inventoryOf(403, { "": ["shop", "shop"] }), TokenRefused);
   });
 
   it("are reported as not compared if the scan fails", async () =>

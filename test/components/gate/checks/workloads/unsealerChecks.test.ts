@@ -333,16 +333,6 @@ describe("the check unsealers", () => {
       /^PASS CronJob/,
     );
   });
-
-  it("does not reject a waiver of a check that no longer exists", async () => {
-    const former = ["plain-service-clients", "cron-jobs", "key-file-restart", "pod-webhooks", "push-secrets"];
-    const waivers = former.map((check) => ({
-      check,
-      reason: "Our clients cope with it",
-      expires: "2026-12-01",
-    }));
-    assert.deepEqual((await judge(standaloneFixture(), "unsealers", { waivers })).report.config, []);
-  });
 });
 
 describe("the check initialisers", () => {

@@ -9,6 +9,7 @@ import { renderValues } from "../../../../../components/checkout/renderedValues.
 import { wantsRaft } from "../../../../../components/release/release.ts";
 import { parseOptions } from "../../../../../rehearsal/options/parseOptions.ts";
 import { helmValuesText, platformObjects } from "../../../../../rehearsal/source/platformFiles.ts";
+import { recordsOf } from "../../../../../components/cluster/stepRecords.ts";
 
 const FILE = "helm/values.yaml";
 const about = {

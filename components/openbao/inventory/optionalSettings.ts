@@ -1,8 +1,7 @@
-// Reads what the inventory can do without. Earlier releases did not read these paths, so a token that was enough for them
-// may be refused here.
+// Reads a setting that is no item while it has its default values.
 import type { EntryKind } from "./entries.ts";
 import { canonicalJson } from "./digester.ts";
-import { TokenRefused, type JsonObject } from "./inventoryReader.ts";
+import type { JsonObject } from "./inventoryReader.ts";
 import type { InventoryWalk } from "./inventoryWalk.ts";
 import { normaliseSettings } from "./settledFields.ts";
 
@@ -21,28 +20,13 @@ export interface OptionalSetting {
 /** The statuses of a setting that was never set (204, 400 or 404), or that this server version does not have (405). */
 export const NOT_SET: readonly number[] = [204, 400, 404, 405];
 
-/**
- * Queues a read. If the token is refused, `path` is reported as not compared, and the inventory continues.
- * @param path a path that messages may show, so it must not contain the name of an item
- */
-export function queueOptionalRead(walk: InventoryWalk, path: string, read: () => Promise<void>): void {
-  walk.later(async () => {
-    try {
-      await read();
-    } catch (error) {
-      if (!(error instanceof TokenRefused)) throw error;
-      walk.leaveOut(`${path} (the token may not read it)`);
-    }
-  });
-}
-
 export function readOptionalSetting(
   walk: InventoryWalk,
   kind: EntryKind,
   mount: string,
   { path, defaults, drop }: OptionalSetting,
 ): void {
-  queueOptionalRead(walk, mount + path, async () => {
+  walk.later(async () => {
     const { status, data } = await walk.read(mount + path);
     if (NOT_SET.includes(status)) return;
     if (status !== 200) return walk.noteUnreadable({ kind, mount, path });
