@@ -9,7 +9,12 @@ import type { ClusterVariables } from "../release/landing.ts";
 import { valueDifferences } from "../release/values/valueDifferences.ts";
 import { refusal } from "../run/landRefusal.ts";
 import { clean } from "../text/text.ts";
-import { isSubstituted, substituted, type DescribedRelease, type ReleaseDocument } from "./releaseDocument.ts";
+import {
+  isSubstituted,
+  substituted,
+  type DescribedRelease,
+  type ReleaseDocument,
+} from "./releaseDocument.ts";
 import type { YamlPath } from "./yamlEdit.ts";
 import { valueAt } from "./yamlFile.ts";
 

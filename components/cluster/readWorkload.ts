@@ -8,7 +8,18 @@ import {
   hasCopyContainer,
   COPY_CONTAINER,
 } from "./copyContainer.ts";
-import { at, booleanAt, bytesOf, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields.ts";
+import {
+  at,
+  booleanAt,
+  bytesOf,
+  isMap,
+  labelsAt,
+  listAt,
+  nameOf,
+  numberAt,
+  textAt,
+  textsAt,
+} from "./fields.ts";
 import { hookDelay, type HookDelay } from "./postStartHook.ts";
 import { readinessRejectsSealed } from "./readinessProbe.ts";
 import { restartControllers, restartsWithConfig } from "./restartMarkers.ts";

@@ -12,7 +12,13 @@ import { otherFileLines, type OtherFiles } from "../run/otherFiles.ts";
 import { differenceLines } from "./approval/raftDifferences.ts";
 import { valueOr, type Observed } from "./read/observed.ts";
 import { diagnosisJson, type Status } from "./status/status.ts";
-import { adviceLines, clientsSentence, diagnosisLines, targetLine, warningLines } from "./status/statusText.ts";
+import {
+  adviceLines,
+  clientsSentence,
+  diagnosisLines,
+  targetLine,
+  warningLines,
+} from "./status/statusText.ts";
 import { COLUMNS, prose } from "../text/prose.ts";
 
 /**

@@ -23,7 +23,10 @@ function listSources(folder) {
 function digestSources() {
   const hash = createHash("sha256");
   const top = ["package-lock.json", "package.json", "index.ts", "config.ts"].map((file) => join(root, file));
-  for (const source of [...top, ...["components", "docs/generate", "package", "rehearsal"].flatMap(listSources)]) {
+  for (const source of [
+    ...top,
+    ...["components", "docs/generate", "package", "rehearsal"].flatMap(listSources),
+  ]) {
     const { ino, size, mtimeMs, ctimeMs } = statSync(source);
     hash.update(`${source}\0${ino} ${size} ${mtimeMs} ${ctimeMs}\0`);
   }

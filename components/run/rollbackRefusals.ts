@@ -61,9 +61,6 @@ export function landedRefusal({ phase, oldStore }: MigrationState, now: Date): s
 }
 
 /** Returns true if a claim was created after the cutover had stopped the old server, and so cannot have its store. */
-export function isNewerThanOldStore(
-  createdAt: string | undefined,
-  { oldStore }: MigrationState,
-): boolean {
+export function isNewerThanOldStore(createdAt: string | undefined, { oldStore }: MigrationState): boolean {
   return Date.parse(createdAt ?? "") > Date.parse(oldStore.lastWrittenAt ?? "");
 }

@@ -44,8 +44,9 @@ export function ignoreSensitiveFiles(configs: readonly MigrationConfig[]): strin
  * @returns warnings for the user
  */
 export function ignoreRecordedBackups(history: readonly JournalEntry[]): string[] {
-  const files = recordsOf(history).step(["backup-file", "snapshot-drill", "snapshot-command"]).results
-    .flatMap(({ observed }) => observed.file ?? []);
+  const files = recordsOf(history)
+    .step(["backup-file", "snapshot-drill", "snapshot-command"])
+    .results.flatMap(({ observed }) => observed.file ?? []);
   return [...new Set(files)].filter((file) => existsSync(file)).flatMap(ignoreOutput);
 }
 

@@ -45,8 +45,7 @@ export async function readLiveConfig(
 ): Promise<LiveConfig> {
   const release = await readRelease(kube, config);
   const hasRaftLayer =
-    release.hasRaftLayer ||
-    migration.step("hand-back").starts.some(({ observed }) => observed.hadRaftLayer);
+    release.hasRaftLayer || migration.step("hand-back").starts.some(({ observed }) => observed.hadRaftLayer);
   const method = migrationMethod(config);
   const { fromFileStorage } = method;
   if (method.keepsStore) {

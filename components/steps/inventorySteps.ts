@@ -177,8 +177,7 @@ export function compareStep(
         warnings: mountWarnings,
         volatile,
         inUse,
-        isSampled:
-          label === "cutover" && (await resultOf(ctx, "trial-cutover"))?.observed.sampled === true,
+        isSampled: label === "cutover" && (await resultOf(ctx, "trial-cutover"))?.observed.sampled === true,
         refusesChanges: at === "cutover",
         stillIntact: later === undefined ? "the old store is untouched" : "the key Secret is untouched",
       });

@@ -23,7 +23,9 @@ export type BackupKey = keyof typeof WRITERS;
  */
 export function foreignBackups({ backup }: MigrationConfig, history: readonly JournalEntry[]): BackupKey[] {
   const wasWritten = (steps: readonly BackupStep[]): boolean =>
-    recordsOf(history).step(steps).all.some(({ observed }) => observed.sha256 !== undefined);
+    recordsOf(history)
+      .step(steps)
+      .all.some(({ observed }) => observed.sha256 !== undefined);
   return (["file", "snapshotFile"] as const).filter(
     (key) => existsSync(backup?.[key] ?? "") && !wasWritten(WRITERS[key]),
   );
@@ -98,7 +100,11 @@ async function earlierBackup(ctx: StepContext, file: string): Promise<string | u
   if (!existsSync(file)) return undefined;
   const sha256 = (await stat(file)).isFile() ? await digestOf(file) : "";
   const history = (await ctx.journal.run())?.entries ?? [];
-  if (recordsOf(history).step(BACKUP_STEPS).all.some(({ observed }) => observed.sha256 === sha256))
+  if (
+    recordsOf(history)
+      .step(BACKUP_STEPS)
+      .all.some(({ observed }) => observed.sha256 === sha256)
+  )
     return sha256;
   throw new Refused(
     `"${file}" exists already, and is not a backup that this program has made of this server. Move it away, or name another file`,

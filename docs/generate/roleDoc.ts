@@ -79,5 +79,4 @@ function toYaml(object: object): string {
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-if (import.meta.main)
-  for (const { file, delivery } of ROLE_DOCS) writeFileSync(file, roleDoc(delivery));
+if (import.meta.main) for (const { file, delivery } of ROLE_DOCS) writeFileSync(file, roleDoc(delivery));

@@ -1,5 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import {
+  currentEntries,
+  readJournal,
+  isEntryOf,
+  type JournalEntry,
+} from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import { hasAutoSync } from "../../components/release/argocd/argoApplications.ts";
 import { layerOf, layerPath } from "../../components/release/values/layers.ts";

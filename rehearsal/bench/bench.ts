@@ -4,7 +4,10 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient.ts";
 import { readJournal, isEntryOf } from "../../components/cluster/journal.ts";
-import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../components/config/raftClusterConfig.ts";
+import {
+  DEFAULT_PERFORMANCE_MULTIPLIER,
+  raftClusterKeys,
+} from "../../components/config/raftClusterConfig.ts";
 import { statefulSetsPath } from "../../components/cluster/paths.ts";
 import { statefulSetView } from "../../components/cluster/readWorkload.ts";
 import { expectedOutageSeconds, measuredStore } from "../../components/run/expectedOutage.ts";

@@ -1,7 +1,12 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { parse } from "yaml";
-import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import {
+  currentEntries,
+  readJournal,
+  isEntryOf,
+  type JournalEntry,
+} from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import { deliveryInfo } from "../../components/release/deliveryInfo.ts";

@@ -1,4 +1,9 @@
-import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal.ts";
+import {
+  currentEntries,
+  readJournal,
+  isEntryOf,
+  type JournalEntry,
+} from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import type { PulumiRun } from "../pulumi/pulumiStack.ts";

@@ -1,7 +1,13 @@
 import type { Facts } from "../../components/cluster/stepFacts.ts";
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
-import { readJournal, isEntryOf, type JournalEntry, type EntryKind, type KnownStepId } from "../../components/cluster/journal.ts";
+import {
+  readJournal,
+  isEntryOf,
+  type JournalEntry,
+  type EntryKind,
+  type KnownStepId,
+} from "../../components/cluster/journal.ts";
 import { parseEvidence } from "../../components/run/evidence/evidence.ts";
 import { countUnseals } from "../../components/server/unseal/doubleUnseal.ts";
 import {

@@ -1,6 +1,11 @@
 // Derives the server config for a rehearsal that imitates production. The config is written from scratch. A
 // production setting is copied only if this file lists its name, and its value matches the listed pattern.
-import { configBlocks, field, isMap, type ServerConfig } from "../../components/openbao/config/configBlocks.ts";
+import {
+  configBlocks,
+  field,
+  isMap,
+  type ServerConfig,
+} from "../../components/openbao/config/configBlocks.ts";
 import { configMap } from "../../components/openbao/config/mergedConfig.ts";
 import { apiListener, auditDevices, sourceStorage } from "../../components/openbao/config/serverConfig.ts";
 import { AUDIT_SINK } from "../source/jwtIssuer.ts";

@@ -29,7 +29,15 @@ const CHECKOUT = resolve(import.meta.dirname, "../..");
  * The files of the Pulumi program. They are symlinked into the run's workspace, so that the run's stack
  * config is never written to the checkout.
  */
-const PROGRAM = ["program.mjs", "program.cjs", "index.ts", "config.ts", "components", "package.json", "Pulumi.yaml"];
+const PROGRAM = [
+  "program.mjs",
+  "program.cjs",
+  "index.ts",
+  "config.ts",
+  "components",
+  "package.json",
+  "Pulumi.yaml",
+];
 /**
  * The node_modules folder with the Pulumi SDK. It is inside the checkout, or above it if the program is an
  * installed package.

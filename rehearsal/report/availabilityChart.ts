@@ -1,4 +1,14 @@
-import { figure, label, LEFT, RIGHT, timeScale, WIDTH, bucketLength, niceTop, timeTicks } from "./chartParts.ts";
+import {
+  figure,
+  label,
+  LEFT,
+  RIGHT,
+  timeScale,
+  WIDTH,
+  bucketLength,
+  niceTop,
+  timeTicks,
+} from "./chartParts.ts";
 import { seconds } from "./reportTables.ts";
 import type { RunReport } from "./runReport.ts";
 import type { Availability } from "../load/loadLog.ts";

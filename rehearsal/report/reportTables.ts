@@ -1,4 +1,8 @@
-import { renderMarkdown, type ReportDocument, type ReportTable } from "../../components/cli/report/document.ts";
+import {
+  renderMarkdown,
+  type ReportDocument,
+  type ReportTable,
+} from "../../components/cli/report/document.ts";
 import type { Comparison } from "../../components/cluster/stepFacts.ts";
 import { verdict, type RunReport } from "./runReport.ts";
 import { decisiveClaims, resultOf } from "../claims/claim.ts";

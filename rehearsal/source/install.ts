@@ -5,7 +5,14 @@ import { removeFlux } from "./removeFlux.ts";
 import { LOAD_NAMESPACE } from "../objects/clientObjects.ts";
 import { removeApplications } from "./removeApplications.ts";
 import { baoSession, type BaoSession } from "./baoSession.ts";
-import { NAMESPACES, firstPod, KEY_SECRET, KEY_SERVER, PLATFORM_NAMES, type TOKENS } from "../objects/names.ts";
+import {
+  NAMESPACES,
+  firstPod,
+  KEY_SECRET,
+  KEY_SERVER,
+  PLATFORM_NAMES,
+  type TOKENS,
+} from "../objects/names.ts";
 import type { SourceContent } from "./content.ts";
 import { loadEngines, loadJwtAuth, loadTempNames } from "./loadEngines.ts";
 import { loadKv, mountKv, writeOverLimit } from "./loadKv.ts";

@@ -9,7 +9,13 @@ import { unseal } from "../../components/openbao/openBaoStatus.ts";
 import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession.ts";
 import { loadIdentityTokens } from "../../rehearsal/source/identityTokens.ts";
 import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer.ts";
-import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines.ts";
+import {
+  LATE,
+  loadEngines,
+  loadJwtAuth,
+  loadLate,
+  loadTempNames,
+} from "../../rehearsal/source/loadEngines.ts";
 import { loadKv, mountKv } from "../../rehearsal/source/loadKv.ts";
 import { verifySource } from "../../rehearsal/source/verifySource.ts";
 import { ensureBao, needsFileStorage } from "../support/realServer/baoBinary.ts";

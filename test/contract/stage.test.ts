@@ -26,7 +26,12 @@ import { killRun } from "../../rehearsal/pulumi/pulumiRuns.ts";
 import { pulumiEnv } from "../../rehearsal/tools/tools.ts";
 import { evidence } from "../support/fixtures/evidenceBuilder.ts";
 import { configOf, standaloneFixture } from "../support/fixtures/gateFixture.ts";
-import { quoteForShell, removeConfig, setConfig, stackCommandLine } from "../../components/config/commands.ts";
+import {
+  quoteForShell,
+  removeConfig,
+  setConfig,
+  stackCommandLine,
+} from "../../components/config/commands.ts";
 import { QUICK_START } from "./pulumiProject.ts";
 
 const CHECKOUT = resolve(import.meta.dirname, "../..");

@@ -4,7 +4,13 @@ import { planSteps } from "../../components/run/plan.ts";
 import { isOutage, PROXY_FAULTS, type ArmedFault } from "./inject/faultProxy.ts";
 import type { RunStage } from "../../rehearsal/pulumi/runStages.ts";
 import { RUN_STAGES } from "./movePath.ts";
-import { mayBreakAt, mustHold, CLUSTER_FAULTS, clusterFaultLines, type ClusterFault } from "./clusterFault.ts";
+import {
+  mayBreakAt,
+  mustHold,
+  CLUSTER_FAULTS,
+  clusterFaultLines,
+  type ClusterFault,
+} from "./clusterFault.ts";
 
 /** The faults that hit the whole run when a step reaches a call. `RUN_WORDS` describes each of them. */
 export const RUN_FAULTS = [

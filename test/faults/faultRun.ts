@@ -7,7 +7,12 @@ import type { FaultProxy } from "./inject/faultProxy.ts";
 import { healInjected } from "./inject/heal.ts";
 import { startLoad } from "../../rehearsal/load/clientLoad.ts";
 import { summarise } from "../../rehearsal/load/loadLog.ts";
-import { changedNothing, selectRunStage, stageOrder, type RunStage } from "../../rehearsal/pulumi/runStages.ts";
+import {
+  changedNothing,
+  selectRunStage,
+  stageOrder,
+  type RunStage,
+} from "../../rehearsal/pulumi/runStages.ts";
 import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack.ts";
 import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod.ts";
 import { installSource, removeSource } from "../../rehearsal/source/install.ts";

@@ -113,11 +113,11 @@ function missingBackups(
   const migration = currentState(history);
   const { phase, completed } = migration;
   const { file, snapshotFile } = files.backup;
-  const isOnFiles = phase.name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].fromFileStorage;
+  const isOnFiles =
+    phase.name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].fromFileStorage;
   return {
     ...(isOnFiles && !migration.step("backup-file").isDone && { file }),
-    ...(!isDone(completed, "verify") &&
-      !migration.step("snapshot-drill").isDone && { snapshotFile }),
+    ...(!isDone(completed, "verify") && !migration.step("snapshot-drill").isDone && { snapshotFile }),
   };
 }
 

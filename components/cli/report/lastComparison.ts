@@ -62,9 +62,11 @@ function migrationLines(entries: readonly JournalEntry[], when = ""): string[] {
   const { step } = recordsOf(entries);
   const copied = step("carry").result?.observed.entries;
   // An entry with a note is from a step that had nothing to compare.
-  const skipped = entries.filter(isEntryOf(COMPARISONS))
+  const skipped = entries
+    .filter(isEntryOf(COMPARISONS))
     .filter(({ observed }) => observed.note !== undefined);
-  const compared = entries.filter(isEntryOf(COMPARISONS))
+  const compared = entries
+    .filter(isEntryOf(COMPARISONS))
     .findLast((entry) => !skipped.some((one) => one.step === entry.step));
   // A store that was reseeded, or restored from a file, is compared with its own first inventory.
   const isNewStore = step(["inventory-reseeded", "inventory-restored"]).hasRun;

@@ -223,7 +223,13 @@ function versionTable({ servers, chart }: Status, migration: MigrationState): Re
     rows: [
       ...(version === undefined
         ? []
-        : [["During the migration", version, migration.step("ending").result?.observed.chart ?? "not recorded"]]),
+        : [
+            [
+              "During the migration",
+              version,
+              migration.step("ending").result?.observed.chart ?? "not recorded",
+            ],
+          ]),
       ["Now", running.join(", ") || "not known", chart?.version ?? "not known"],
     ],
   };
@@ -383,13 +389,11 @@ function describeVerification(entry: JournalEntry): string | undefined {
   if (step("trial").result)
     return `a trial copy was migrated to Raft, unsealed twice, and its content was compared${proof === undefined ? "" : `. ${proof}`}`;
   if (proof !== undefined) return proof;
-  const { hasArrived, gapSeconds } =
-    step(["issuer-record", "rollback-issuer-record"]).all[0]?.observed ?? {};
+  const { hasArrived, gapSeconds } = step(["issuer-record", "rollback-issuer-record"]).all[0]?.observed ?? {};
   if (hasArrived === true)
     return `the issuer of identity tokens has arrived${gapSeconds === undefined ? "" : `, and was missing for at most ${gapSeconds} s`}`;
   return (
-    step("zero-drift").result &&
-    "the running release matches the Helm values that stage land made permanent"
+    step("zero-drift").result && "the running release matches the Helm values that stage land made permanent"
   );
 }
 

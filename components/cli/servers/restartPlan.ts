@@ -92,8 +92,9 @@ function snapshotOfUpgrade(
   remaining: readonly string[],
 ): string | undefined {
   const migration = migrationIn(facts);
-  return migration.step(SNAPSHOT_STEP).results
-    .findLast(
+  return migration
+    .step(SNAPSHOT_STEP)
+    .results.findLast(
       ({ observed: { image: tested, oldPods = [] } }) =>
         tested === image &&
         oldPods.length > remaining.length &&

@@ -5,7 +5,13 @@ import type { RemedyPart } from "../../config/remedy.ts";
 import { diagnose, needsKeyBeforeRun, type Diagnosis } from "../../gate/diagnosis/diagnosis.ts";
 import type { Finding } from "../../gate/diagnosis/finding.ts";
 import { diagnosePod } from "../../gate/diagnosis/podDiagnosis.ts";
-import { sealIsChanging, pod0, followersHaveJoined, server0, migrationIn } from "../../gate/derived/progress.ts";
+import {
+  sealIsChanging,
+  pod0,
+  followersHaveJoined,
+  server0,
+  migrationIn,
+} from "../../gate/derived/progress.ts";
 import { valueOr } from "../../gate/read/observed.ts";
 import type { StatusFacts } from "../../gate/read/readStatusFacts.ts";
 import { unsealMethodIn } from "../../gate/derived/seal.ts";
@@ -147,7 +153,9 @@ function actionFor(
 /** While steps add or remove voters, a follower that is unsealed out of turn could cost the cluster its quorum. */
 function heldFollower(facts: StatusFacts, config: MigrationConfig, finding: Finding): Finding | undefined {
   const migration = migrationIn(facts);
-  const hasAllNodes = isDone(migration.recorded.completed, "replicas") && !repeatsForMoreNodes("replicas", migration, config.replicas);
+  const hasAllNodes =
+    isDone(migration.recorded.completed, "replicas") &&
+    !repeatsForMoreNodes("replicas", migration, config.replicas);
   const isGrowing = migration.hasAnyStep && !hasAllNodes && !followersHaveJoined(facts, config.replicas);
   // A rollback that keeps writes has only taken the followers' votes before its stop, and they serve clients until then.
   if (migration.rollback.mode === "keep-writes" && needsKeyBeforeRun(facts)) return undefined;

@@ -20,7 +20,14 @@ import { isUnsealedByHook } from "../../server/unseal/doubleUnseal.ts";
 import { JOINING_SECONDS } from "../../server/unseal/giveKey.ts";
 import { ensureUnsealed } from "../../server/unseal/unseal.ts";
 import type { CommandContext, LeaseContext } from "../commandContext.ts";
-import { adviceOf, pendingServers, refusalFor, requireOperable, sealStatusIn, whyUnread } from "./unsealPlan.ts";
+import {
+  adviceOf,
+  pendingServers,
+  refusalFor,
+  requireOperable,
+  sealStatusIn,
+  whyUnread,
+} from "./unsealPlan.ts";
 
 const POLL_MS = 500;
 /** How long a server may take to start before the user is told what is known about it. */

@@ -46,9 +46,7 @@ export function staleReadsOf(
   const set = valueOr(facts.statefulSet, undefined);
   if (servers.length === 0 || set === undefined || !wantsCurrentReads(facts, config)) return undefined;
   // The migration of a single Raft node adds the setting itself, and restarts that node before it becomes a standby.
-  const isAhead = migrationIn(facts).hasAnyStep
-    ? getsClusterValues(facts)
-    : awaitsMigration(facts, config);
+  const isAhead = migrationIn(facts).hasAnyStep ? getsClusterValues(facts) : awaitsMigration(facts, config);
   if (isAhead && !isLanding) return undefined;
   // The Helm values are the migration's until stage land. Users may delete the journal after that stage.
   const mayChange = isLanding || hasLanded(facts) || !migrationIn(facts).hasAnyStep;

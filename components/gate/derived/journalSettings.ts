@@ -33,11 +33,16 @@ export function settingsOfPlan(passed: StepEntry | undefined): PlannedSettings {
  */
 export function methodOfSteps(migration: StepRecords): MethodName | undefined {
   if (migration.step("carry").isDone) return "migrate";
-  const last = migration.step(["file-copy", "trial-cutover", "reseed-check-backup", "reseed-check", "snapshot"]).result;
+  const last = migration.step([
+    "file-copy",
+    "trial-cutover",
+    "reseed-check-backup",
+    "reseed-check",
+    "snapshot",
+  ]).result;
   if (last === undefined) return undefined;
   if (last.step !== "snapshot")
     return ["reseed-check-backup", "reseed-check"].includes(last.step) ? "reseed" : "migrate";
-  if (textAt(migration.step("snapshot").starts.at(-1), "observed", "from") === "file")
-    return "restore-file";
+  if (textAt(migration.step("snapshot").starts.at(-1), "observed", "from") === "file") return "restore-file";
   return migration.step("stop").hasStarted ? "restore" : undefined;
 }

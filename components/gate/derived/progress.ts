@@ -19,7 +19,9 @@ export function server0(state: Pick<ClusterState, "servers">): NodeStatus | unde
 
 /** The `status` command reads neither the release nor anything that needs a token. */
 export type StateSources = Pick<ClusterState, "journal"> &
-  Partial<Pick<ClusterState, "method" | "statefulSet" | "pods" | "servers" | "release" | "token" | "replicas">>;
+  Partial<
+    Pick<ClusterState, "method" | "statefulSet" | "pods" | "servers" | "release" | "token" | "replicas">
+  >;
 
 /** Most checks ask for the state, which takes many passes over the journal. */
 const states = new WeakMap<StateSources, MigrationState>();
@@ -91,7 +93,9 @@ export function selectsRaft({ release, renderedStorage }: ClusterState): boolean
 /** Returns true if the cutover's values for Raft are applied, and the old server still runs on file storage. */
 export function hasValuesAheadOfStop(state: ClusterState): boolean {
   const { phase } = migrationIn(state);
-  return phase.name === "switching" && phase.server === "old" && state.method.fromFileStorage && selectsRaft(state);
+  return (
+    phase.name === "switching" && phase.server === "old" && state.method.fromFileStorage && selectsRaft(state)
+  );
 }
 
 /**
@@ -162,7 +166,9 @@ export function replicasAreUnderWay(state: ClusterState): boolean {
 /** Returns the entry with which the last follower became a voter. Before that, and in a rollback, there is none. */
 function lastJoin(state: StateSources, replicas: number): StepEntry | undefined {
   const { rollback, step } = migrationIn(state);
-  return rollback.isUnderWay ? undefined : step(replicas === 1 ? "apply-replicas" : `follower-${replicas - 1}`).outcomes[0];
+  return rollback.isUnderWay
+    ? undefined
+    : step(replicas === 1 ? "apply-replicas" : `follower-${replicas - 1}`).outcomes[0];
 }
 
 /** Returns true if the step of the last follower has passed. The remaining steps of stage replicas unseal no server. */
@@ -176,7 +182,10 @@ export function followersHaveJoined(state: StateSources, replicas: number): bool
  */
 export function replicasWereAdded(state: StateSources, replicas: number): boolean {
   const joined = lastJoin(state, replicas);
-  return joined !== undefined && (replicas === 1 || migrationIn(state).after(joined).step("apply-replicas").hasPassed);
+  return (
+    joined !== undefined &&
+    (replicas === 1 || migrationIn(state).after(joined).step("apply-replicas").hasPassed)
+  );
 }
 
 /**

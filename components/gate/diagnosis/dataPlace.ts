@@ -51,11 +51,7 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   if (storageType === "pebbledb") return isBeside;
-  return (
-    storageType === "raft" &&
-    (isBeside || kind === "unknown") &&
-    wasOnFilesAtBackup(migrationIn(facts))
-  );
+  return storageType === "raft" && (isBeside || kind === "unknown") && wasOnFilesAtBackup(migrationIn(facts));
 }
 
 /** @param isEmpty true if a server answers, and has found no store */
@@ -73,9 +69,7 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
   if (rendered === "file" && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "")))
     return last;
   // If no server answers, the stack's config alone is not enough, because `init` assumes file storage for every server.
-  return wasOnFilesAtBackup(migrationIn(facts)) && (last ?? assumed) === assumed
-    ? assumed
-    : undefined;
+  return wasOnFilesAtBackup(migrationIn(facts)) && (last ?? assumed) === assumed ? assumed : undefined;
 }
 
 /** Returns true if the release was installed with a version that has no file storage, and has never selected it with an older one. */

@@ -177,8 +177,7 @@ export function needsKeyBeforeRun(facts: StatusFacts): boolean {
   if (outage?.of !== "cutover")
     return outage !== undefined && (isUntouched || migration.rollback.mode === "one-node");
   const { startsEmpty, fromSnapshotFile } = facts.method;
-  const isOldRaftStore =
-    startsEmpty && !fromSnapshotFile && !migration.step("stop").hasPassed;
+  const isOldRaftStore = startsEmpty && !fromSnapshotFile && !migration.step("stop").hasPassed;
   return isOldRaftStore || storage === "file";
 }
 

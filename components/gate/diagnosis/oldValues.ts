@@ -18,7 +18,9 @@ import { isOfStage } from "../../run/state/deriveState.ts";
 /** Returns true if this program has put the data on Raft, and no rollback has begun. */
 export function needsRaftValues(facts: StatusFacts): boolean {
   const { phase, isOnRaft, rollback, where } = migrationIn(facts);
-  return phase.name === "landed" || (isOnRaft && !rollback.isUnderWay && where(isOfStage("cutover")).count > 0);
+  return (
+    phase.name === "landed" || (isOnRaft && !rollback.isUnderWay && where(isOfStage("cutover")).count > 0)
+  );
 }
 
 /**

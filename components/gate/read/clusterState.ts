@@ -47,7 +47,13 @@ import type { JobView } from "./workloads/readJobs.ts";
 import type { ReleaseView } from "./readRelease.ts";
 import type { ServerConfigView } from "./server/readServerConfig.ts";
 import type { VeleroView } from "./backup/readVelero.ts";
-import type { ClaimView, FreeVolume, StorageClassView, VolumeUse, VolumeView } from "./storage/readStorage.ts";
+import type {
+  ClaimView,
+  FreeVolume,
+  StorageClassView,
+  VolumeUse,
+  VolumeView,
+} from "./storage/readStorage.ts";
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import type { NodeView, PodView, StatefulSetView } from "../../cluster/readWorkload.ts";
 import { known, mapObserved, deepFreeze, notKnown, observe, type Observed } from "./observed.ts";

@@ -162,7 +162,9 @@ export function readNamespaced(reader: Reader) {
       async (kube) => (await readClaim(kube, namespace))?.state,
     ),
     keyProof: secretObject.then((secret) =>
-      secret.known ? then(journal, (entries) => keyProofView(secret.value, reader.config, recordsOf(entries))) : secret,
+      secret.known
+        ? then(journal, (entries) => keyProofView(secret.value, reader.config, recordsOf(entries)))
+        : secret,
     ),
     cronJobs: then(cronJobs, (items) =>
       items.map((item) => ({

@@ -45,6 +45,8 @@ async function countKeyCopies(
   namespace: string,
   history: readonly JournalEntry[],
 ): Promise<number> {
-  const copies = await Promise.all([...keyCopyNames(history)].map((name) => findKeySecret(kube, namespace, name)));
+  const copies = await Promise.all(
+    [...keyCopyNames(history)].map((name) => findKeySecret(kube, namespace, name)),
+  );
   return copies.filter((one) => one !== undefined).length;
 }

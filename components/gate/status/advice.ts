@@ -3,7 +3,12 @@ import type { JournalEntry } from "../../cluster/journal.ts";
 import type { EveryStep, MergeRequest } from "../../cluster/stepFacts.ts";
 import { clean } from "../../text/text.ts";
 import { docsPath, own, rollback, type Command } from "../../config/commands.ts";
-import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema.ts";
+import {
+  LAST_STAGE_IN_ONE_RUN,
+  reaches,
+  type MigrationConfig,
+  type Stage,
+} from "../../config/configSchema.ts";
 import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode.ts";
 import { isRolledBack } from "../../run/state/rollbackProgress.ts";
 import type { Diagnosis } from "../diagnosis/diagnosis.ts";
@@ -263,7 +268,9 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
   const advice = (text: string, mode: RollbackMode): Advice => ({ text, commands: [rollback(mode)] });
   if (facts.method.keepsStore)
     return advice("To roll back to one node and its former values, and keep every write:", "keep-writes");
-  if (methodRefusal(facts.method, migration.oldStore, valueOr(facts.renderedStorage, undefined)) !== undefined) {
+  if (
+    methodRefusal(facts.method, migration.oldStore, valueOr(facts.renderedStorage, undefined)) !== undefined
+  ) {
     return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
       ? advice("To roll back to one Raft node and keep every write:", "one-node")
       : { text: `A rollback is only possible by hand: see ${docsPath("rollback.md")}.`, commands: [] };

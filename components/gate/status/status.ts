@@ -230,15 +230,12 @@ function serversOf({ pods, servers }: StatusFacts): ServerStatus[] {
 }
 
 /** Returns the state of each stage, as the journal records it. */
-export function stagesOf(
-  facts: StateSources,
-  config: MigrationConfig,
-  isRunning = false,
-): StageStatus[] {
+export function stagesOf(facts: StateSources, config: MigrationConfig, isRunning = false): StageStatus[] {
   const migration = migrationIn(facts);
   const repeats = (stage: Stage) => repeatsForMoreNodes(stage, migration, config.replicas);
   const firstEnd = (stage: Stage) => migration.step(`passed-${stage}`).outcomes[0];
-  const stepsOf = (stage: Stage) => migration.after(repeats(stage) ? firstEnd(stage) : undefined).where(isOfStage(stage));
+  const stepsOf = (stage: Stage) =>
+    migration.after(repeats(stage) ? firstEnd(stage) : undefined).where(isOfStage(stage));
   const hasBegun = (stage: Stage) => stepsOf(stage).count > 0;
   const shown = config.harden === undefined && !hasBegun("harden") ? MIGRATION_STAGES : STAGES;
   return shown.map((stage) => {
@@ -250,4 +247,3 @@ export function stagesOf(
     return { stage, state: stepsOf(stage).endsWithRefusal() ? "refused" : "interrupted" };
   });
 }
-

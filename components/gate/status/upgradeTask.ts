@@ -80,8 +80,9 @@ function oldestVersion({ servers, pods }: Servers): string | undefined {
 }
 
 function recordedStore(migration: MigrationState): UpgradeState["store"] {
-  const last = migration.step(["ending", "snapshot-command"]).results
-    .findLast(({ observed }) => observed.storeUse !== undefined);
+  const last = migration
+    .step(["ending", "snapshot-command"])
+    .results.findLast(({ observed }) => observed.storeUse !== undefined);
   return last?.observed.storeUse && { ...last.observed.storeUse, day: clean(last.time.slice(0, 10)) };
 }
 

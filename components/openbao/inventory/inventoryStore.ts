@@ -92,7 +92,11 @@ export async function saveInventory(
   inventory: Inventory,
 ): Promise<void> {
   const [kube, namespace] = [ctx.kube, ctx.input.namespace];
-  const { listing, lock, digests } = await lockDigests(inventory, ctx, recordsOf(await ctx.journal.entries()));
+  const { listing, lock, digests } = await lockDigests(
+    inventory,
+    ctx,
+    recordsOf(await ctx.journal.entries()),
+  );
   const index = await findIndex(kube, namespace, label);
   const [used, generation] = index?.generation === "a" ? GENERATIONS : [...GENERATIONS].reverse();
   await removeChunks(kube, namespace, label, generation);

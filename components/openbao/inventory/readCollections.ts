@@ -238,7 +238,9 @@ function readCollection(walk: InventoryWalk, kind: EntryKind, mount: string, col
         continue;
       }
       const path = collection.item + key;
-      walk.later(() => walk.noteRead({ kind, mount, path }, (data) => normaliseSettings(data, collection.drop)));
+      walk.later(() =>
+        walk.noteRead({ kind, mount, path }, (data) => normaliseSettings(data, collection.drop)),
+      );
       for (const also of collection.also ?? []) {
         walk.later(() => walk.noteRead({ kind, mount, path: `${path}/${also}` }, normaliseSettings));
       }

@@ -27,7 +27,7 @@ export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Pro
   const application = await kube.get<KubeObject>(pin.path);
   const [described, syncer] = [describeApplication(application), whoSynced(application, pin, name)];
   // If Git has changed during the pause, the end of a rollback asks the user for a sync, and checks its result.
-  const by = syncer === undefined || (hasRollbackEnded(await readJournalOf(kube, name))) ? undefined : syncer;
+  const by = syncer === undefined || hasRollbackEnded(await readJournalOf(kube, name)) ? undefined : syncer;
   const isAutomated = hasAutoSync(application);
   if (!isAutomated && by === undefined) return undefined;
   const events = [
@@ -39,7 +39,6 @@ export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Pro
     remedy: [...(isAutomated ? ["Stop whatever switched the automatic sync on."] : []), ...REPAIR_PAUSE],
   };
 }
-
 
 /** Names whoever has requested a sync of the server's objects since the pause began, other than this program. */
 export function whoSynced(application: KubeObject, { lastSync }: Pin, name: ReleaseName): string | undefined {

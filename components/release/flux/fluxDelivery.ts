@@ -3,7 +3,13 @@ import { ownersRecord } from "./fieldConflicts.ts";
 import { originalValues, restorePatch, valuesRecord } from "../values/originalValues.ts";
 import { isPaused } from "../pause/pauseRecord.ts";
 import { Refused, type StepContext } from "../../run/step.ts";
-import { helmReleaseOf, ownValues, APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release.ts";
+import {
+  helmReleaseOf,
+  ownValues,
+  APPLYING_ANNOTATION,
+  PAUSED_ANNOTATION,
+  type Release,
+} from "../release.ts";
 import type { Delivery } from "../delivery.ts";
 import { fluxObstacle, reconcileOnce } from "./fluxProof.ts";
 import { applyOnce } from "./fluxApply.ts";

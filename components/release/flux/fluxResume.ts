@@ -17,7 +17,13 @@ import { until } from "../../run/until.ts";
 import { ownValues, APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release.ts";
 import { isChartInFolder } from "./nextChart.ts";
 import { ownChart } from "./ownChart.ts";
-import { isAsPaused, upgradeWithoutPause, PAUSED_SPEC, requestNow, restoreUpgradePatch } from "./fluxPause.ts";
+import {
+  isAsPaused,
+  upgradeWithoutPause,
+  PAUSED_SPEC,
+  requestNow,
+  restoreUpgradePatch,
+} from "./fluxPause.ts";
 import { readRelease, releasePath } from "../releaseReader.ts";
 import { kubectl } from "../../config/commands.ts";
 import { UPGRADE_ANNOTATION, type HelmRelease, requireHelmRelease, fluxRelease } from "./helmRelease.ts";
@@ -37,7 +43,14 @@ import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values.
 import { FILE_SERVER_ANNOTATION } from "../fileStorage/fileServerRecord.ts";
 import { planFileStorage } from "../fileStorage/fileStoragePlan.ts";
 import { readLiveServer } from "../fileStorage/liveServer.ts";
-import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../fileStorage/pins.ts";
+import {
+  askToKeepPins,
+  ChartHasChanged,
+  hasPins,
+  knownPins,
+  namePins,
+  showPins,
+} from "../fileStorage/pins.ts";
 import { addPins, removePins } from "./fluxPins.ts";
 
 /**

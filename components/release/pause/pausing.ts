@@ -3,7 +3,12 @@ import type { V1Job } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
 import { deliveryOf } from "../deliveryOf.ts";
 import { readRelease, releasePath } from "../releaseReader.ts";
-import { isReconciling, describeReadyCondition, runSeconds, type Kustomization } from "../flux/fluxObjects.ts";
+import {
+  isReconciling,
+  describeReadyCondition,
+  runSeconds,
+  type Kustomization,
+} from "../flux/fluxObjects.ts";
 import { removeOwnJob } from "../../jobs/nodeJob.ts";
 import {
   isMarked,

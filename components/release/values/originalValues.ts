@@ -1,6 +1,12 @@
 import { record } from "../../openbao/openBaoStatus.ts";
 import type { MigrationMethod } from "../../config/migrationMethod.ts";
-import { APPLYING_ANNOTATION, wantedReplicas, wantsRaft, type DesiredValues, type Release } from "../release.ts";
+import {
+  APPLYING_ANNOTATION,
+  wantedReplicas,
+  wantsRaft,
+  type DesiredValues,
+  type Release,
+} from "../release.ts";
 import { at, isMap } from "../../cluster/fields.ts";
 import { OWNED_VALUES } from "../../chart/modes.ts";
 

@@ -80,8 +80,9 @@ export function entriesOfRun(run: JournalRun): StepRecords {
 export function buildEvidence(run: JournalRun): Evidence {
   const stages: Evidence["stages"] = {};
   for (const stage of STAGES) {
-    const entry = entriesOfRun(run).step(passedId(stage)).results
-      .find(({ observed }) => observed.runId === run.id);
+    const entry = entriesOfRun(run)
+      .step(passedId(stage))
+      .results.find(({ observed }) => observed.runId === run.id);
     if (entry === undefined) continue;
     const { passedAt, planDigest: digest, plan, link } = entry.observed;
     const parsed = stageEvidence.safeParse({ passedAt, planDigest: digest, plan, link });

@@ -5,7 +5,13 @@ import type { PodView } from "../../cluster/readWorkload.ts";
 import { STAGES, type Stage } from "../../config/configSchema.ts";
 import { MIGRATION_METHODS, type MigrationMethod } from "../../config/migrationMethod.ts";
 import { repeatsForMoreNodes } from "./growth.ts";
-import { type MigrationState, isDone, type Phase, type SwitchingServer, type OldStore } from "./migrationState.ts";
+import {
+  type MigrationState,
+  isDone,
+  type Phase,
+  type SwitchingServer,
+  type OldStore,
+} from "./migrationState.ts";
 import { recordsOf, type StepRecords } from "../../cluster/stepRecords.ts";
 import { rollbackProgress } from "./rollbackProgress.ts";
 import { lineOf } from "../../cluster/stepIds.ts";
@@ -180,8 +186,16 @@ function hasRollbackStopped(entries: readonly JournalEntry[]): boolean {
 }
 
 /** Returns true if a server with this seal status runs on an initialised Raft store that has the migrated data. */
-export function isMigrated({ movedBy }: MigrationMethod, seal: Store | undefined, records: StepRecords): boolean {
-  return seal?.storageType === "raft" && seal.initialized && (movedBy === undefined || records.step(movedBy).isDone);
+export function isMigrated(
+  { movedBy }: MigrationMethod,
+  seal: Store | undefined,
+  records: StepRecords,
+): boolean {
+  return (
+    seal?.storageType === "raft" &&
+    seal.initialized &&
+    (movedBy === undefined || records.step(movedBy).isDone)
+  );
 }
 
 function hasDataOnRaft(
@@ -213,7 +227,10 @@ function wasRefused(act: JournalEntry, later: readonly JournalEntry[]): boolean 
   return act.beat === "act" && hazard !== undefined && hazard !== "F53";
 }
 
-function openOutage(entries: readonly JournalEntry[], { stores = [] }: ClusterFacts): MigrationState["outage"] {
+function openOutage(
+  entries: readonly JournalEntry[],
+  { stores = [] }: ClusterFacts,
+): MigrationState["outage"] {
   const open = entries.slice(entries.findLastIndex(isEntryOf(UNSEAL_STEPS, "done", "found")) + 1);
   const isOldServerKept = stores.some(({ storageType }) => storageType === "file") && !copiesInPod(open);
   const stops = open.filter(isEntryOf(STOP_STEPS, "act", "done")).filter((stop) => {

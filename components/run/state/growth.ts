@@ -11,11 +11,7 @@ export function recordedNodeCount(records: StepRecords): number | undefined {
 }
 
 /** True if the stage has passed with fewer nodes than `replicas`, and has to run again for that reason. */
-export function repeatsForMoreNodes(
-  stage: Stage,
-  records: StepRecords,
-  replicas: number,
-): boolean {
+export function repeatsForMoreNodes(stage: Stage, records: StepRecords, replicas: number): boolean {
   if (stage === "replicas") return (recordedNodeCount(records) ?? replicas) < replicas;
   // The failover and the restarts are repeated only if they ran with a single node.
   return stage === "verify" && replicas > 1 && records.step("services").result?.observed.replicas === 1;

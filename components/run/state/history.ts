@@ -1,6 +1,13 @@
 // Questions about a journal's whole history, which includes the attempts that a rollback has undone.
 import { textAt } from "../../cluster/fields.ts";
-import { type JournalEntry, ROLLBACK_END, isOfMigration, isForward, ONE_NODE_END, isEntryOf } from "../../cluster/journal.ts";
+import {
+  type JournalEntry,
+  ROLLBACK_END,
+  isOfMigration,
+  isForward,
+  ONE_NODE_END,
+  isEntryOf,
+} from "../../cluster/journal.ts";
 import type { MigrationState } from "./migrationState.ts";
 import { currentState } from "./deriveState.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";

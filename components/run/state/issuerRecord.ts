@@ -32,10 +32,7 @@ export interface PendingIssuers {
 }
 
 /** Returns the newest entry that has the issuers themselves. */
-export function lastIssuerRecord(
-  records: StepRecords,
-  id: RecordId,
-): Partial<IssuerRecord> | undefined {
+export function lastIssuerRecord(records: StepRecords, id: RecordId): Partial<IssuerRecord> | undefined {
   return records.step(id).all.findLast(({ observed }) => observed.issuers !== undefined)?.observed;
 }
 

@@ -1,5 +1,12 @@
 // Derives how far a rollback is, and what the next attempt at it may do.
-import { ONE_NODE_END, ROLLBACK_END, isEntryOf, isForward, isOfMigration, type JournalEntry } from "../../cluster/journal.ts";
+import {
+  ONE_NODE_END,
+  ROLLBACK_END,
+  isEntryOf,
+  isForward,
+  isOfMigration,
+  type JournalEntry,
+} from "../../cluster/journal.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { MIGRATION_METHODS } from "../../config/migrationMethod.ts";
 import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode.ts";

@@ -151,8 +151,9 @@ async function isFromEarlierAttempt(ctx: StepContext, sha256: string): Promise<b
  * ahead of it (F60).
  */
 async function isFromEarlierRun(ctx: StepContext, file: string, sha256: string): Promise<boolean> {
-  const acts = (await readState(ctx)).step("snapshot").starts
-    .filter(({ observed }) => observed.from !== "file");
+  const acts = (await readState(ctx))
+    .step("snapshot")
+    .starts.filter(({ observed }) => observed.from !== "file");
   if (acts.some((one) => one.observed.sha256 === sha256)) return true;
   const last = acts.at(-1);
   if (last === undefined) return false;

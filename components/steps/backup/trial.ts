@@ -11,7 +11,11 @@
 // digests come from a new control instead, or with key holders from the live server (sinceTrial.ts).
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline.ts";
 import { damagedItems, describeDifferences, withoutIssuers } from "../../openbao/inventory/compareCopies.ts";
-import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory.ts";
+import {
+  compareInventory,
+  differenceNames,
+  type Difference,
+} from "../../openbao/inventory/compareInventory.ts";
 import type { Inventory } from "../../openbao/inventory/entries.ts";
 import { countUnreadable, withoutSelfMade } from "../../openbao/inventory/inventory.ts";
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore.ts";

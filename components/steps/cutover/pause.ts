@@ -4,7 +4,13 @@
 // After: the release and the namespace's CronJobs are paused and idle, and the old Helm values are recorded.
 // Annotations mark what this program has paused. With Flux, the Kustomization that owns the HelmRelease is
 // suspended too, its parents do not reconcile it, and remediation is off during the pause.
-import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pause/pauseRecord.ts";
+import {
+  hasResumed,
+  isMarked,
+  pauseBroken,
+  recordBefore,
+  writersOf,
+} from "../../release/pause/pauseRecord.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { refuseObstacle } from "../../release/applyRelease.ts";
 import { isPastStop } from "../../server/stoppedServer.ts";

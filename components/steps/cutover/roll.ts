@@ -32,9 +32,7 @@ export const roll: Step<"roll", typeof READS> = {
     const current = await readServerState(ctx);
     // Once the pod has been replaced, a later change of the pod template, for example to fix a failed follower, must
     // not restart the only server. The journal says "found" if the process of step stop has replaced the pod.
-    const hasRolled =
-      hasCopyContainer(current.pod0) ||
-      (await readState(ctx)).step("roll").hasPassed;
+    const hasRolled = hasCopyContainer(current.pod0) || (await readState(ctx)).step("roll").hasPassed;
     if (current.isMigrated && (hasRolled || !isPodOutdated(current)))
       return { state: "done", observed: { revision: revisionOf(current.pod0) } };
     // Followers exist only after this step is done. Stopping them in order to start openbao-0 would lose the

@@ -139,10 +139,7 @@ export async function runMigrateJob(ctx: StepContext<"trial">): Promise<JobResul
 /** Builds the Job that copies the file storage to Raft, from the results of the earlier steps. */
 export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Promise<NodeJob> {
   const [migration, node] = await Promise.all([readState(ctx), nodeAtStop(ctx)]);
-  const [copied, tried] = await Promise.all([
-    resultOf(ctx, "file-copy"),
-    resultOf(ctx, "trial-cutover"),
-  ]);
+  const [copied, tried] = await Promise.all([resultOf(ctx, "file-copy"), resultOf(ctx, "trial-cutover")]);
   return carryJob(ctx.input, {
     files: migrateConfigs(ctx.input.release, maxEntryBytes(largestFile(migration))),
     // If the trial migration had to repair the mount tables, the Job copies the repaired tables instead of

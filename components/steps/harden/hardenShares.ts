@@ -6,7 +6,12 @@ import { resolve } from "node:path";
 import type { OpenBao } from "../../openbao/openBaoClient.ts";
 import { sealStatus } from "../../openbao/openBaoStatus.ts";
 import { readPgpKeys, type PgpKey } from "../../openbao/keys/pgpKeys.ts";
-import { pendingRotation, rotateKey, verificationOf, type Verification } from "../../openbao/keys/rotation.ts";
+import {
+  pendingRotation,
+  rotateKey,
+  verificationOf,
+  type Verification,
+} from "../../openbao/keys/rotation.ts";
 import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareCheck.ts";
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import { untilServer } from "../../server/crashLog.ts";

@@ -124,8 +124,9 @@ async function learnFinalIssuers(ctx: Context): Promise<boolean> {
 }
 
 function hasAnyIssuer(migration: MigrationState): boolean {
-  return migration.step(["issuer-record", "rollback-issuer-record"]).all
-    .some(({ observed }) => Object.keys(observed.issuers ?? {}).length > 0);
+  return migration
+    .step(["issuer-record", "rollback-issuer-record"])
+    .all.some(({ observed }) => Object.keys(observed.issuers ?? {}).length > 0);
 }
 
 function hasCopiedBack(migration: MigrationState): boolean {

@@ -133,7 +133,6 @@ async function writeOne(
 }
 
 function stoppedAt(migration: MigrationState): number | undefined {
-  const stop =
-    migration.step(STOP_STEPS).result ?? migration.step(STOP_STEPS).starts.at(-1);
+  const stop = migration.step(STOP_STEPS).result ?? migration.step(STOP_STEPS).starts.at(-1);
   return stop && Date.parse(stop.time);
 }

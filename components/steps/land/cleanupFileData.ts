@@ -113,7 +113,9 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
 /** Returns the backups of the old store that any attempt has downloaded. They may be on another machine. */
 function backupFilesIn(history: readonly JournalEntry[]): Set<string> {
   return new Set(
-    recordsOf(history).step("backup-file").results.flatMap(({ observed }) => observed.file ?? []),
+    recordsOf(history)
+      .step("backup-file")
+      .results.flatMap(({ observed }) => observed.file ?? []),
   );
 }
 

@@ -6,7 +6,12 @@
 // Under NetworkPolicies, they have first waited until those were in force, for at most 20 seconds.
 // The probe pods and their temporary policies are removed. The step runs again if a policy for the server changes.
 import type { V1Node } from "@kubernetes/client-node";
-import { allowEgress, deleteBoth, readApiEndpoints, type Destination } from "../../cluster/apiServerEgress.ts";
+import {
+  allowEgress,
+  deleteBoth,
+  readApiEndpoints,
+  type Destination,
+} from "../../cluster/apiServerEgress.ts";
 import { AMBIENT_PORT, POLICY_NAME } from "../../cluster/raftPolicyObjects.ts";
 import { kubectl, pulumi } from "../../config/commands.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";

@@ -67,7 +67,8 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       if (!status0.sealed) return nothingDone("it serves from file storage, and nothing is paused");
       // The store was already lost before the migration (migration method restore, from a snapshot file), so a
       // rollback cannot bring it back.
-      if (!status0.initialized && !rollback.isUnderWay) return nothingDone("its file storage is empty, as it was");
+      if (!status0.initialized && !rollback.isUnderWay)
+        return nothingDone("its file storage is empty, as it was");
     }
     if (valuesSelectRaft && !hasValuesRecord(release) && rollbackMode !== "one-node") {
       return {
@@ -86,7 +87,12 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       : await recordBefore(ctx, await writersOf(ctx), valuesSelectRaft);
     return {
       state: "todo",
-      observed: { fileDataAsOf: oldStore.lastWrittenAt, flipped: valuesSelectRaft, before, way: rollbackMode },
+      observed: {
+        fileDataAsOf: oldStore.lastWrittenAt,
+        flipped: valuesSelectRaft,
+        before,
+        way: rollbackMode,
+      },
     };
   },
 

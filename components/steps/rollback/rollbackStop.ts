@@ -6,7 +6,12 @@ import { renewLogin } from "../../run/renewLogin.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
 import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step.ts";
-import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods.ts";
+import {
+  isOnLostNode,
+  lostNodeRemedy,
+  remainingServerPods,
+  waitUntilStopped,
+} from "../../server/serverPods.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { runsOnFileStorage } from "./runsOnFileStorage.ts";
 import { refuseLosingEdits } from "../editGuard.ts";

@@ -71,8 +71,9 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
 
   async act(ctx): Promise<Facts<"rollback-swap">> {
     const migration = await readState(ctx);
-    const node = migration.step(["stop", "rollback-stop"]).starts
-      .findLast((entry) => typeof entry.observed.node === "string")?.observed.node;
+    const node = migration
+      .step(["stop", "rollback-stop"])
+      .starts.findLast((entry) => typeof entry.observed.node === "string")?.observed.node;
     // A killed run may have left the Job that copies the data to Raft running on the same volume.
     await removeJob(ctx.kube, ctx.input.namespace, "openbao-raft-carry");
     const job = {

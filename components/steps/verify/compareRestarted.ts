@@ -44,8 +44,9 @@ export const compareRestarted = onlyBeforeLanding<
  */
 async function repeatFailover(ctx: StepContext<"accepted">): Promise<void> {
   const { deadOn, deadMounts = [] } =
-    (await readState(ctx)).step("compare-restarted").refusals
-      .findLast(({ observed }) => observed.deadOn !== undefined)?.observed ?? {};
+    (await readState(ctx))
+      .step("compare-restarted")
+      .refusals.findLast(({ observed }) => observed.deadOn !== undefined)?.observed ?? {};
   if (deadMounts.every((id) => ctx.input.accepted?.includes(id))) return;
   const pods = podNames((await readServerState(ctx)).statefulSet);
   const asked = await requireWorkingLeader(ctx, pods);

@@ -11,8 +11,9 @@ const WHY = "An earlier step has already tested a restart of each node that was 
  */
 export async function spareRestartedFollowers(ctx: StepContext): Promise<FewerRestarts | undefined> {
   const [migration, now] = await Promise.all([readState(ctx), podUids(ctx)]);
-  const followers = Array.from({ length: ctx.input.replicas - 1 }, (_, at) =>
-    migration.step<`follower-${number}`>(`follower-${at + 1}`).result,
+  const followers = Array.from(
+    { length: ctx.input.replicas - 1 },
+    (_, at) => migration.step<`follower-${number}`>(`follower-${at + 1}`).result,
   );
   const tested = [...followers, migration.step("failover-drill").result].map(
     (entry) => entry?.observed.restartedPods ?? {},

@@ -26,7 +26,12 @@ export interface Frame {
 }
 
 export async function replay(chunks: readonly Chunk[]): Promise<Frame[]> {
-  const terminal = new xterm.Terminal({ cols: COLUMNS, rows: ROWS, scrollback: 10_000, allowProposedApi: true });
+  const terminal = new xterm.Terminal({
+    cols: COLUMNS,
+    rows: ROWS,
+    scrollback: 10_000,
+    allowProposedApi: true,
+  });
   const frames: Frame[] = [];
   for (const [index, { seconds, bytes }] of chunks.entries()) {
     await new Promise<void>((resolve) => terminal.write(bytes, resolve));

@@ -44,7 +44,12 @@ describe("the facts that are read from a refusal in the journal", () => {
   const factsOf = (stored: JournalEntry) => {
     const entry = withTodaysFields(stored);
     const { hazard, podsChanged = false, chartChanged = false }: EveryStep = entry.observed;
-    return [hazard, podsChanged, chartChanged, blockingDrifts([DRIFTS[0]], deriveState([entry])).length === 0];
+    return [
+      hazard,
+      podsChanged,
+      chartChanged,
+      blockingDrifts([DRIFTS[0]], deriveState([entry])).length === 0,
+    ];
   };
 
   it("come from the entry's stored fields, and not from the wording of its message", async () => {

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { printed } from "../../support/printed.ts";
 import { parseConfig } from "../../../config.ts";
-import { MIGRATION_METHODS, METHOD_NAMES, type MethodName } from "../../../components/config/migrationMethod.ts";
+import {
+  MIGRATION_METHODS,
+  METHOD_NAMES,
+  type MethodName,
+} from "../../../components/config/migrationMethod.ts";
 import { coverage, covers } from "../../../components/openbao/inventory/coverage.ts";
 import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig.ts";
 import { planSteps, stepsForConfig } from "../../../components/run/plan.ts";

@@ -15,10 +15,7 @@ describe("the guard against unsafe settings in Node's environment", () => {
   const guarded = (env: NodeJS.ProcessEnv, then = "") =>
     spawnSync(
       process.execPath,
-      [
-        "-e",
-        'require("./components/local/nodeEnvironment.ts").guardEnvironment();' + then,
-      ],
+      ["-e", 'require("./components/local/nodeEnvironment.ts").guardEnvironment();' + then],
       { cwd: PROJECT_ROOT, env: { ...process.env, ...env }, encoding: "utf8" },
     );
 

@@ -44,7 +44,10 @@ describe("the planned rounds in which key holders unseal a server", () => {
   it("each have a distinct description, and belong to a step and stage of the plan", () => {
     for (const path of [MIGRATION_METHODS.migrate, MIGRATION_METHODS.none])
       for (const replicas of [1, 3, 7]) {
-        const rounds = plannedRounds({ ...THREE, method: path, replicas, hasSnapshotDrill: true }, deriveState([]));
+        const rounds = plannedRounds(
+          { ...THREE, method: path, replicas, hasSnapshotDrill: true },
+          deriveState([]),
+        );
         const stages = new Map(planSteps(replicas, path).map(({ id, stage }) => [id, stage]));
         assert.equal(new Set(rounds.map(({ purpose }) => purpose)).size, rounds.length);
         for (const { step, stage } of rounds) assert.equal(stages.get(step), stage, step);

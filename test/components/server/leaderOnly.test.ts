@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import type { V1Service } from "@kubernetes/client-node";
 import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners.ts";
 import { KubeError } from "../../../components/cluster/kubeClient.ts";
-import { endLeaderOnly, withLeaderOnly, withoutSealedServers } from "../../../components/server/leaderOnly.ts";
+import {
+  endLeaderOnly,
+  withLeaderOnly,
+  withoutSealedServers,
+} from "../../../components/server/leaderOnly.ts";
 import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin.ts";
 import { managedBy } from "../../support/fakes/fakeFields.ts";
 import { PODS, SERVER_LABELS, StepFixture } from "../../support/fixtures/stepContext.ts";

@@ -20,7 +20,16 @@ describe("the launcher of a checkout (hazard F66)", () => {
   before(function () {
     this.timeout(300_000);
     project = tempFolder("launch");
-    const parts = ["components", "docs/generate", "package", "rehearsal", "config.ts", "index.ts", "program.cjs", "program.mjs"];
+    const parts = [
+      "components",
+      "docs/generate",
+      "package",
+      "rehearsal",
+      "config.ts",
+      "index.ts",
+      "program.cjs",
+      "program.mjs",
+    ];
     for (const name of [...parts, "Pulumi.yaml", "package.json", "package-lock.json"]) {
       cpSync(join(PROJECT_ROOT, name), join(project, name), { recursive: true });
     }
@@ -74,7 +83,8 @@ describe("the launcher of a checkout (hazard F66)", () => {
 
   it("has every step of the plan in the build", () => {
     const text = readFileSync(join(project, "dist/steps.cjs"), "utf8");
-    for (const { script } of planSteps(3)) assert.match(text, new RegExp(`/${script}\\.ts": \\(\\) =>`), script);
+    for (const { script } of planSteps(3))
+      assert.match(text, new RegExp(`/${script}\\.ts": \\(\\) =>`), script);
   });
 
   it("fails for a name that is not a step, instead of exiting successfully without doing anything (finding 0.1)", () => {

@@ -26,7 +26,11 @@ import { installDefinitions } from "../../../rehearsal/flux/fluxInstall.ts";
 import { removeAtOnce } from "../../../rehearsal/source/removeFlux.ts";
 import { publish, squashMerge } from "../../../rehearsal/flux/reviewedRepository.ts";
 import { makePlatformCheckout } from "../../../rehearsal/source/platformCheckout.ts";
-import { HELM_RELEASE_FILE, RAFT_POLICY_FILE, VARIABLES_FILE } from "../../../rehearsal/source/platformFiles.ts";
+import {
+  HELM_RELEASE_FILE,
+  RAFT_POLICY_FILE,
+  VARIABLES_FILE,
+} from "../../../rehearsal/source/platformFiles.ts";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds.ts";
 import { locate } from "../../../rehearsal/tools/locate.ts";
 import { partOf } from "../../../rehearsal/tools/toolList.ts";

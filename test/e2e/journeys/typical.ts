@@ -8,7 +8,12 @@ import { join } from "node:path";
 import { at, textAt } from "../../../components/cluster/fields.ts";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../../components/cluster/kubeObject.ts";
-import { isSynced, refresh, SERVER_APPLICATION, SYNC_POLICY } from "../../../rehearsal/argoCd/applications.ts";
+import {
+  isSynced,
+  refresh,
+  SERVER_APPLICATION,
+  SYNC_POLICY,
+} from "../../../rehearsal/argoCd/applications.ts";
 import { kubeconfigPath } from "../../../rehearsal/cluster/layout.ts";
 import { executablesOnPath } from "../../../rehearsal/tools/locate.ts";
 import { atTerminal, type TerminalRun } from "../../support/newUser/atTerminal.ts";

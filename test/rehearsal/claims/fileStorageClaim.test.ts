@@ -3,7 +3,11 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { namesExceptFence } from "../../../rehearsal/claims/cleanupClaims.ts";
-import { fenceClaim, unmodifiedClaim, sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim.ts";
+import {
+  fenceClaim,
+  unmodifiedClaim,
+  sameManifestClaim,
+} from "../../../rehearsal/claims/fileStorageClaim.ts";
 import { tempFolder } from "../../support/tempFolder.ts";
 import { needs } from "../../support/needs.ts";
 

@@ -20,7 +20,10 @@ describe("rehearse --like", () => {
 
   it("reads nothing if the option is absent, and refuses a wrong stack name or conflicting options before it reads a cluster", async () => {
     const ask = (...words: string[]) => readLikeness(words, log, folder);
-    writeFileSync(join(folder, "Pulumi.dev.yaml"), readFileSync(join(import.meta.dirname, "../../../Pulumi.dev.yaml")));
+    writeFileSync(
+      join(folder, "Pulumi.dev.yaml"),
+      readFileSync(join(import.meta.dirname, "../../../Pulumi.dev.yaml")),
+    );
     assert.equal(await ask("--keys", "20"), undefined);
     await assert.rejects(ask("--like"), /The name of the stack is missing/);
     await assert.rejects(ask("--like", "../prod"), /is not a valid stack name/);

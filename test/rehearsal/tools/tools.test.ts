@@ -90,13 +90,9 @@ needs("Linux").describe("building a missing tool of the rehearsal", () => {
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     it(`leaves no partial binary if the run is ended by ${signal}, and builds again in the next run`, async () => {
       writeFileSync(join(bin, "hold"), "");
-      const run = spawn(
-        process.execPath,
-        [join(import.meta.dirname, "makeCoredns.ts")],
-        {
-          stdio: "ignore",
-        },
-      );
+      const run = spawn(process.execPath, [join(import.meta.dirname, "makeCoredns.ts")], {
+        stdio: "ignore",
+      });
       const ended = new Promise((resolve) => run.once("exit", resolve));
       const note = join(dir, "cache", "openbao-raft-migration", "tools.build");
       await until(() => calls().length === 1 && existsSync(note), "the build started and is noted");

@@ -26,7 +26,10 @@ export class FakeSops {
   };
 
   constructor() {
-    const text = readFileSync(join(import.meta.dirname, "fakeSops.sh"), "utf8").replace("RECIPIENT", RECIPIENT);
+    const text = readFileSync(join(import.meta.dirname, "fakeSops.sh"), "utf8").replace(
+      "RECIPIENT",
+      RECIPIENT,
+    );
     writeFileSync(join(this.folder, "sops"), text, { mode: 0o755 });
     writeFileSync(join(this.folder, "mark"), MARK);
     process.env["PATH"] = `${this.folder}${delimiter}${this.before.PATH ?? ""}`;

@@ -38,7 +38,12 @@ export async function atTerminal(command: string, session: Session): Promise<Ter
     gid,
     timeout: COMMAND_MS,
   });
-  const terminal = new xterm.Terminal({ cols: COLUMNS, rows: ROWS, scrollback: 10_000, allowProposedApi: true });
+  const terminal = new xterm.Terminal({
+    cols: COLUMNS,
+    rows: ROWS,
+    scrollback: 10_000,
+    allowProposedApi: true,
+  });
   let answeredLine = -1;
   child.stdin.on("error", () => undefined);
   child.stdout.on("data", (chunk: Buffer) =>

@@ -1,6 +1,10 @@
 // A model of the OpenBao processes, of their Raft cluster, and of a client that keeps writing.
 import { gunzipSync } from "node:zlib";
-import type { OpenBaoCall, OpenBaoReply, StreamingOpenBao } from "../../../components/openbao/openBaoClient.ts";
+import type {
+  OpenBaoCall,
+  OpenBaoReply,
+  StreamingOpenBao,
+} from "../../../components/openbao/openBaoClient.ts";
 import { FakeOpenBao, fakeServer, peer } from "../fakes/fakeOpenBao.ts";
 import { modelContent, ModelOpenBao } from "../fakes/modelOpenBao.ts";
 import { ROOT_TOKEN } from "../fixtures/gateFixture.ts";

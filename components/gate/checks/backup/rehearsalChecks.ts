@@ -16,7 +16,14 @@ import {
 import { timeOf } from "../../../cluster/fields.ts";
 import { valueOr } from "../../read/observed.ts";
 import { chartOfRange, planPartsOf, unresolved } from "../../derived/planParts.ts";
-import { cutoverIsUnderWay, isDataMigrated, observedStage, replicasAreUnderWay, migrationIn, recordsIn } from "../../derived/progress.ts";
+import {
+  cutoverIsUnderWay,
+  isDataMigrated,
+  observedStage,
+  replicasAreUnderWay,
+  migrationIn,
+  recordsIn,
+} from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { docsPath, own, removeConfig } from "../../../config/commands.ts";
 import { waive } from "../../waivers.ts";
@@ -111,8 +118,9 @@ function acceptedEarlier(state: ClusterState, config: MigrationConfig): Stage[] 
   if (!isDataMigrated(state)) return [];
   const digest = planDigest(planPartsOf(state, config));
   const migration = migrationIn(state);
-  const recorded = migration.step(STAGES.map(passedId)).outcomes
-    .flatMap((entry: StepEntry<`passed-${Stage}`>) => {
+  const recorded = migration
+    .step(STAGES.map(passedId))
+    .outcomes.flatMap((entry: StepEntry<`passed-${Stage}`>) => {
       const { rehearsed } = entry.observed;
       return rehearsed?.planDigest === digest ? rehearsed.stages : [];
     });

@@ -66,7 +66,9 @@ export const accessChecks: readonly Check[] = [
     examines: "the journal, the ConfigMap in which this program records its steps",
     judge: ({ journal }) => {
       const expected = "a readable journal, or no journal yet";
-      return judgeObserved(journal, expected, (entries) => pass(amount(recordsOf(entries).count, "entry"), expected));
+      return judgeObserved(journal, expected, (entries) =>
+        pass(amount(recordsOf(entries).count, "entry"), expected),
+      );
     },
     remedy: [
       "The journal is a ConfigMap. Check that you may read it:",

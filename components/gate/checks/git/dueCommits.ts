@@ -56,7 +56,8 @@ export function awaitsMerge(
   shared: readonly CommittedFile[],
 ): boolean {
   const { step } = migrationIn(state);
-  if (stage === "harden") return step("seal-values").all.some(({ observed }) => observed.merge?.stage === "harden");
+  if (stage === "harden")
+    return step("seal-values").all.some(({ observed }) => observed.merge?.stage === "harden");
   const { branch, files } = step("land-git").result?.observed ?? {};
   // Releases up to 1.4.0 have not recorded the files.
   const isWritten = ({ key, file }: CommittedFile): boolean =>

@@ -11,7 +11,14 @@ import {
   type Judgement,
 } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun, endsOutage, recordsIn } from "../../derived/progress.ts";
+import {
+  cutoverIsUnderWay,
+  isDataMigrated,
+  server0,
+  migrationHasBegun,
+  endsOutage,
+  recordsIn,
+} from "../../derived/progress.ts";
 import type { KeyShape } from "../../../openbao/keys/keySecretView.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { shareNames } from "../../../openbao/keys/keySecret.ts";

@@ -4,7 +4,13 @@ import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries.ts";
 import { valueOr } from "../../read/observed.ts";
 import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
-import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage, migrationIn } from "../../derived/progress.ts";
+import {
+  cutoverIsUnderWay,
+  isDataMigrated,
+  replicasAreUnderWay,
+  isPastStage,
+  migrationIn,
+} from "../../derived/progress.ts";
 import { unsealMethodIn } from "../../derived/seal.ts";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "../check.ts";
 import {

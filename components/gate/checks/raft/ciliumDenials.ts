@@ -5,8 +5,20 @@ import { at, listAt, textAt, textsAt } from "../../../cluster/fields.ts";
 import { denyRules, DIRECTIONS, type PodIdentity, type Policy } from "../../../cluster/networkPolicies.ts";
 import { peerPorts } from "../../../cluster/raftPolicyObjects.ts";
 import { isAmbient } from "../../../jobs/serviceMesh.ts";
-import { coversServerPort, hasAnyPeer, namesPeer, type PolicySubjects } from "../../read/raft/readPolicies.ts";
-import { answer, coversApiPort, coversDnsPods, coversDnsPort, hasEntity, type Allowed } from "./serverEgress.ts";
+import {
+  coversServerPort,
+  hasAnyPeer,
+  namesPeer,
+  type PolicySubjects,
+} from "../../read/raft/readPolicies.ts";
+import {
+  answer,
+  coversApiPort,
+  coversDnsPods,
+  coversDnsPort,
+  hasEntity,
+  type Allowed,
+} from "./serverEgress.ts";
 
 /** Returns the ports that the policy denies between two servers. Cilium matches no pod by its address. */
 export function deniedPeerPorts(policy: Policy, { servers }: PolicySubjects): number[] {

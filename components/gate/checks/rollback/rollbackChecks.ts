@@ -33,7 +33,13 @@ import { VALUES } from "../../../chart/values.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import { formatAge, landedRefusal, methodRefusal } from "../../../run/rollbackRefusals.ts";
 import { deriveState } from "../../../run/state/deriveState.ts";
-import { isDataMigrated, server0, isPausedBeforeStop, hasLanded, migrationIn } from "../../derived/progress.ts";
+import {
+  isDataMigrated,
+  server0,
+  isPausedBeforeStop,
+  hasLanded,
+  migrationIn,
+} from "../../derived/progress.ts";
 import type { MigrationState } from "../../../run/state/migrationState.ts";
 
 const STAY_ON_RAFT = [
@@ -93,7 +99,8 @@ export const rollbackChecks: readonly Check[] = [
         judgeExisting(state.release, "the release", expected, (release) => {
           const migration = migrationIn(state);
           const isOwn = state.method.keepsStore && release.haReplicas.number === 1;
-          const resumed = release.mode === "raft" && !isOwn && !release.pausedByUs && !migration.rollback.isUnderWay;
+          const resumed =
+            release.mode === "raft" && !isOwn && !release.pausedByUs && !migration.rollback.isUnderWay;
           // A server that was one Raft node is never stopped, and may have had values for Raft before. So a
           // missing record does not show that its migration is complete.
           const forgotten = !state.method.keepsStore && isJournalLostAfterLanding(state, release, migration);
@@ -121,7 +128,11 @@ export const rollbackChecks: readonly Check[] = [
       return judgeObserved(state.journal, expected, () => {
         const conflict = otherModeRefusal(migrationIn(state), rollbackMode);
         if (conflict !== undefined)
-          return fail("a rollback in another mode is in progress", "none", finishRollback(migrationIn(state)));
+          return fail(
+            "a rollback in another mode is in progress",
+            "none",
+            finishRollback(migrationIn(state)),
+          );
         if (migrationIn(state).hasRaftLeader) return pass("the cluster has a leader", expected);
         const onFile = server0(state)?.seal.storageType === "file";
         if (rollbackMode === "one-node" && (onFile || !state.method.keepsStore))
@@ -378,7 +389,13 @@ function isJournalLostAfterLanding(
   { oldStore, rollback }: MigrationState,
 ): boolean {
   const onFile = server0(state)?.seal.storageType === "file";
-  return mode === "raft" && !keepsOriginalValues && !onFile && oldStore.lastWrittenAt === undefined && !rollback.isUnderWay;
+  return (
+    mode === "raft" &&
+    !keepsOriginalValues &&
+    !onFile &&
+    oldStore.lastWrittenAt === undefined &&
+    !rollback.isUnderWay
+  );
 }
 
 function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
@@ -404,7 +421,8 @@ function judgeLostWrites(state: ClusterState) {
     if (lastWrittenAt === undefined && !isDataMigrated(state))
       return notApplicable("the server was not stopped");
     const mayHaveStarted =
-      migrationIn(state).step("roll").hasStarted || (migrationIn(state).copiesInPod && !isPausedBeforeStop(state));
+      migrationIn(state).step("roll").hasStarted ||
+      (migrationIn(state).copiesInPod && !isPausedBeforeStop(state));
     if (!mayHaveStarted && !isDataMigrated(state)) return pass("no server has run on Raft", expected);
     if (lastWrittenAt === undefined)
       return unclear("the journal does not say when the server was stopped", expected);

@@ -44,9 +44,7 @@ export function leaveRollback(state: ClusterState, config: MigrationConfig): Rem
 
 /** Returns the remedy for followers that are voters and have data, but whose pods were scaled away. */
 export function scaledDownRemedy(state: ClusterState, config: MigrationConfig): RemedyPart[] {
-  return migrationIn(state).rollback.isUnderWay
-    ? leaveRollback(state, config)
-    : startRaft(state, config);
+  return migrationIn(state).rollback.isUnderWay ? leaveRollback(state, config) : startRaft(state, config);
 }
 
 /**

@@ -10,7 +10,13 @@ import { missingFileRemedy, valuesForFiles } from "../../../server/missingFileRe
 import type { ClusterState } from "../../read/clusterState.ts";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check.ts";
 import { valueOr } from "../../read/observed.ts";
-import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage, migrationIn } from "../../derived/progress.ts";
+import {
+  cutoverIsUnderWay,
+  endsOutage,
+  isDataMigrated,
+  isPastStage,
+  migrationIn,
+} from "../../derived/progress.ts";
 import { applyValues, restartServer, stayWithOneNode } from "../shared/remedyParts.ts";
 import { keepRest, VALUES } from "../../../chart/values.ts";
 
@@ -166,7 +172,8 @@ export const configChecks: readonly Check[] = [
 function addsUntestedFollowers(state: ClusterState, config: MigrationConfig): boolean {
   const migration = migrationIn(state);
   const wasAlone =
-    recordedNodeCount(migration) === 1 || migration.step("trial-cutover").result?.observed.isForOneServer === true;
+    recordedNodeCount(migration) === 1 ||
+    migration.step("trial-cutover").result?.observed.isForOneServer === true;
   const areDue = config.replicas > 1 && reaches(config.stage, "replicas") && !isPastStage(state, "replicas");
   return wasAlone && areDue && !endsOutage(state, config);
 }

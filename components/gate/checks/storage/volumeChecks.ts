@@ -14,11 +14,23 @@ import {
 import { peerOf } from "../../../openbao/openBaoStatus.ts";
 import { valueOr } from "../../read/observed.ts";
 import { reaches } from "../../../config/configSchema.ts";
-import { cutoverIsUnderWay, endsOutage, isDataMigrated, hasLanded, hasLeftOldStore, migrationIn } from "../../derived/progress.ts";
+import {
+  cutoverIsUnderWay,
+  endsOutage,
+  isDataMigrated,
+  hasLanded,
+  hasLeftOldStore,
+  migrationIn,
+} from "../../derived/progress.ts";
 import { hasRun, isSetAside } from "../../../run/setAside.ts";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
 import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes.ts";
-import { classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../../read/storage/readStorage.ts";
+import {
+  classOf,
+  isMadeByHand,
+  type ClaimView,
+  type StorageClassView,
+} from "../../read/storage/readStorage.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { withFollowersDue } from "../shared/withFollowersDue.ts";
 import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies.ts";
@@ -134,7 +146,8 @@ export const volumeChecks: readonly Check[] = [
           // the step that adds the follower starts the pod again.
           const voterClaims = claimsWithoutPod
             .filter(
-              ({ ordinal }) => hasRun(migration, ordinal) && mayBeVoter(state, `${config.release}-${ordinal}`),
+              ({ ordinal }) =>
+                hasRun(migration, ordinal) && mayBeVoter(state, `${config.release}-${ordinal}`),
             )
             .map(({ name }) => name);
           if (voterClaims.length > 0) {

@@ -4,7 +4,12 @@ import { installedName, installedBy, type InstalledName } from "../../../release
 import type { Release } from "../../../release/release.ts";
 import { runningChart } from "../../../release/flux/fluxChart.ts";
 import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease.ts";
-import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts.ts";
+import {
+  isFromGit,
+  takenFrom,
+  fieldConflicts,
+  describeConflict,
+} from "../../../release/flux/fieldConflicts.ts";
 import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields.ts";
 import { referenceName } from "../../../release/flux/valuesFrom.ts";
 import { clean } from "../../../text/text.ts";

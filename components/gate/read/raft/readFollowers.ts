@@ -7,7 +7,12 @@ import { statefulSetView } from "../../../cluster/readWorkload.ts";
 import { clean } from "../../../text/text.ts";
 import type { Reader } from "../reader.ts";
 import { known, valueOr, type Observed } from "../observed.ts";
-import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "../storage/readStorage.ts";
+import {
+  freeVolumeView,
+  isMadeByHand,
+  type FreeVolume,
+  type StorageClassView,
+} from "../storage/readStorage.ts";
 import { FIRST_ONLY } from "../workloads/followerScripts.ts";
 import { dataIn, readScripts, type ReadData } from "../workloads/readScripts.ts";
 import { initialises, UNSEAL_CALL } from "../workloads/scriptActions.ts";

@@ -1,6 +1,11 @@
 import { chartConfig } from "../../../openbao/config/chartConfig.ts";
 import { unreachableClusterAddress, unreachableListener } from "../../../openbao/config/clusterAddress.ts";
-import { joinHosts, joinTargets, joinTrust, type RaftConfigOptions } from "../../../openbao/config/retryJoin.ts";
+import {
+  joinHosts,
+  joinTargets,
+  joinTrust,
+  type RaftConfigOptions,
+} from "../../../openbao/config/retryJoin.ts";
 import type { TlsConfig } from "../../../config/platformConfig.ts";
 import {
   NO_ADDITIONAL_CONFIG,

@@ -90,7 +90,12 @@ export function readSymptoms(
       readPeerLogs(reader, valueOr(seen, []), answers),
     ),
     revisions: Promise.all([set, configMap, servers, journal]).then(([template, map, answers, entries]) =>
-      servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers, migrationIn({ journal: entries }))
+      servesAsRendered(
+        valueOr(template, undefined),
+        valueOr(map, undefined),
+        answers,
+        migrationIn({ journal: entries }),
+      )
         ? known([])
         : reader.read("the earlier revisions of the Helm release or StatefulSet", (kube) =>
             readRevisions(kube, reader.config),

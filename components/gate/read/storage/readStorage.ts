@@ -1,5 +1,10 @@
 import { bytesOf, at, listAt, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields.ts";
-import { nodeTermsOf, ordinalOf, type ClaimTemplateView, type NodeTerm } from "../../../cluster/readWorkload.ts";
+import {
+  nodeTermsOf,
+  ordinalOf,
+  type ClaimTemplateView,
+  type NodeTerm,
+} from "../../../cluster/readWorkload.ts";
 import type { OpenEbsVolume } from "./readOpenEbs.ts";
 
 export interface ClaimView {

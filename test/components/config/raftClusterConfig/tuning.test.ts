@@ -45,7 +45,11 @@ async function bothConfigs(
   const copied = { step: "file-copy", beat: "done", observed: { largest } } as unknown as JournalEntry;
   const later = { step: "key-proof-cutover", beat: "done", observed: { largest } } as unknown as JournalEntry;
   const smaller = { ...copied, observed: { largest: 100 } };
-  const live = await readLiveConfig(kube, config, deriveState(since === "backup" ? [smaller, later] : [copied]));
+  const live = await readLiveConfig(
+    kube,
+    config,
+    deriveState(since === "backup" ? [smaller, later] : [copied]),
+  );
   const plan = landPlan(
     config.git!,
     { ...config, liveValues: { server: { ha: { raft: { config: live.raftConfig } } } } },

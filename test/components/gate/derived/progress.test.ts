@@ -99,9 +99,11 @@ describe("the gate of a run that follows an interrupted run (F1)", () => {
     const changed = `${RAFT}\ntelemetry { disable_hostname = true }`;
     fixture.patch(RELEASE, { spec: { values: { server: { ha: { raft: { config: changed } } } } } });
     const read = (step: string) =>
-      readLiveConfig(fixture.kube as unknown as KubeClient, configOf({ stage: "verify" }), deriveState([
-        { step, beat: "act", time: "2026-11-24T08:00:00Z", holder: "me", observed: {} },
-      ]));
+      readLiveConfig(
+        fixture.kube as unknown as KubeClient,
+        configOf({ stage: "verify" }),
+        deriveState([{ step, beat: "act", time: "2026-11-24T08:00:00Z", holder: "me", observed: {} }]),
+      );
     assert.equal((await read("resume")).raftConfig, changed);
     assert.notEqual((await read("flip")).raftConfig, changed);
   });

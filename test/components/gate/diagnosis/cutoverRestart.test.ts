@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import { readStatus } from "../../../../components/cli/statusCommand.ts";
 import { blocks, formatReport } from "../../../../components/gate/report.ts";
 import { statusLines } from "../../../../components/gate/status/statusText.ts";
-import { configOf, LEASE, STATEFUL_SET, type GateFixture, NS } from "../../../support/fixtures/gateFixture.ts";
+import {
+  configOf,
+  LEASE,
+  STATEFUL_SET,
+  type GateFixture,
+  NS,
+} from "../../../support/fixtures/gateFixture.ts";
 import { withJournal } from "../../../support/fixtures/movedStates.ts";
 import {
   UNTIL_RESTART,

@@ -1,5 +1,10 @@
 import assert from "node:assert/strict";
-import { helmFixture, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import {
+  helmFixture,
+  NS,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture.ts";
 import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27.ts";
 import { crashing, outdated } from "../../../support/fixtures/sickServers.ts";
 import {

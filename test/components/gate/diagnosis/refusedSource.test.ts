@@ -7,7 +7,12 @@ import { NONE, soleRaftFixture } from "../../../support/fixtures/carryFixtures.t
 import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
 import { landed } from "../../../support/fixtures/movedStates.ts";
 import { crashing, empty, rendered } from "../../../support/fixtures/sickServers.ts";
-import { FILES_AT_ROOT, restartedWith, updated, withVolume } from "../../../support/fixtures/updatedServers.ts";
+import {
+  FILES_AT_ROOT,
+  restartedWith,
+  updated,
+  withVolume,
+} from "../../../support/fixtures/updatedServers.ts";
 
 function serving(fixture: GateFixture, storage: string, version: string): GateFixture {
   for (const { seal } of Object.values(fixture.servers))

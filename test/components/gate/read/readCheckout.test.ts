@@ -3,7 +3,13 @@ import { join } from "node:path";
 import assert from "node:assert/strict";
 import { checks } from "../../../../components/gate/checks/checks.ts";
 import { gitTemplate, type Git, gitIn } from "../../../support/fixtures/gitTemplate.ts";
-import { raftFixture, configOf, standaloneFixture, RELEASE, NS } from "../../../support/fixtures/gateFixture.ts";
+import {
+  raftFixture,
+  configOf,
+  standaloneFixture,
+  RELEASE,
+  NS,
+} from "../../../support/fixtures/gateFixture.ts";
 import { HELM_RELEASE } from "../../../support/fixtures/platformFiles.ts";
 
 const repository = gitTemplate("gate-checkout", (folder, git) => {

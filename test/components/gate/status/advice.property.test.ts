@@ -135,9 +135,9 @@ describe("the advice of the preview and the status, in generated clusters,", () 
     for (const scenario of [...KNOWN, ...some(planted), ...drawn]) cases.push(await caseOf(scenario));
   });
   after(() => {
- mock.reset();
- syncBuiltinESMExports();
-});
+    mock.reset();
+    syncBuiltinESMExports();
+  });
 
   /** Lists each kind of violation once, with the first scenario that has it. */
   function assertNone(violations: readonly (readonly [string, Scenario])[]): void {

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { MIGRATION_STAGES } from "../../../../components/config/configSchema.ts";
 import { askedSource } from "../../../support/fixtures/externalFixture.ts";
-import { LEASE, NOW, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture.ts";
+import {
+  LEASE,
+  NOW,
+  NS,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture.ts";
 import {
   landed,
   landedWith,

@@ -13,7 +13,12 @@ import {
   type GateFixture,
 } from "../../../support/fixtures/gateFixture.ts";
 import { CHART_LABELS, ENDPOINT, withChartMonitor, withMonitor } from "../../../support/fixtures/monitors.ts";
-import { UNTIL_LAND, UNTIL_UNSEAL, withJournal, type Entries } from "../../../support/fixtures/movedStates.ts";
+import {
+  UNTIL_LAND,
+  UNTIL_UNSEAL,
+  withJournal,
+  type Entries,
+} from "../../../support/fixtures/movedStates.ts";
 import { cronJobOf } from "../../../support/fixtures/storeFixtures.ts";
 
 const ARGO = "/apis/argoproj.io/v1alpha1";

@@ -5,7 +5,13 @@ import { waitForTestServerPod } from "../../../../components/server/testServerPo
 import { reseedJobs } from "../../../../components/steps/cutover/reseedJobs.ts";
 import { networkProbe } from "../../../../components/steps/network/networkProbe.ts";
 import { runPhases } from "../../../../components/steps/runStep.ts";
-import { JOBS, pausedOnRaft, PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import {
+  JOBS,
+  pausedOnRaft,
+  PODS,
+  STATEFUL_SET,
+  StepFixture,
+} from "../../../support/fixtures/stepContext.ts";
 import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects.ts";
 import { jobPassesDeadline } from "../../../support/fakes/jobsEnd.ts";
 import { prints } from "../../../support/printed.ts";

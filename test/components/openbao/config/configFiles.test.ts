@@ -3,7 +3,11 @@ import { serverConfigView } from "../../../../components/gate/read/server/readSe
 import { readAdditionalConfig } from "../../../../components/openbao/config/configFiles.ts";
 import type { ServerConfig } from "../../../../components/openbao/config/configBlocks.ts";
 import { mergedConfig } from "../../../../components/openbao/config/mergedConfig.ts";
-import { auditDevices, listenerTls, sourceStorage } from "../../../../components/openbao/config/serverConfig.ts";
+import {
+  auditDevices,
+  listenerTls,
+  sourceStorage,
+} from "../../../../components/openbao/config/serverConfig.ts";
 import { FakeKube } from "../../../support/fakes/fakeKube.ts";
 import { base64, NS } from "../../../support/fixtures/gateFixture.ts";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease.ts";

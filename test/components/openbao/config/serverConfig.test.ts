@@ -1,5 +1,9 @@
 import assert from "node:assert/strict";
-import { auditDevices, listenerTls, sourceStorage } from "../../../../components/openbao/config/serverConfig.ts";
+import {
+  auditDevices,
+  listenerTls,
+  sourceStorage,
+} from "../../../../components/openbao/config/serverConfig.ts";
 
 describe("sourceStorage", () => {
   it("gives type and decoded path, from HCL, a map and JSON text", () => {

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { compareInventory, type Comparison } from "../../../../components/openbao/inventory/compareInventory.ts";
+import {
+  compareInventory,
+  type Comparison,
+} from "../../../../components/openbao/inventory/compareInventory.ts";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
 import type { Inventory } from "../../../../components/openbao/inventory/entries.ts";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";

@@ -301,10 +301,7 @@ describe("takeInventory", () => {
 
 describe("two inventories of 100,000 items", () => {
   it("are taken, stored and compared in a heap of 256 MiB", async () => {
-    const words = [
-      `--max-old-space-size=${HEAP}`,
-      "test/components/openbao/inventory/largeInventory.ts",
-    ];
+    const words = [`--max-old-space-size=${HEAP}`, "test/components/openbao/inventory/largeInventory.ts"];
     const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: PROJECT_ROOT });
     const { equal, verdict, peakMiB } = JSON.parse(stdout) as Record<string, number | string>;
     assert.ok(Number(equal) > 100_000, stdout);

@@ -67,7 +67,10 @@ describe("the inventory of the settings of engines and of the server", () => {
     it(`fails if the token may not read ${path}, without the item's name`, async () => {
       const bao = serverWith(SETTINGS);
       bao.planted.set(path, 403);
-      await assert.rejects(take(bao), (error) => error instanceof TokenRefused && !/\/one\b/.test(error.message));
+      await assert.rejects(
+        take(bao),
+        (error) => error instanceof TokenRefused && !/\/one\b/.test(error.message),
+      );
     });
   }
 

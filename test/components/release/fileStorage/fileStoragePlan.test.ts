@@ -16,7 +16,11 @@ import { ArgocdFixture } from "../../../support/fixtures/argocdFixture.ts";
 import { appliesWhenAsked, ExternalFixture } from "../../../support/fixtures/externalFixture.ts";
 import { HelmFixture } from "../../../support/fixtures/helmFixture.ts";
 import { releaseSecret, revisionPath, serverManifest } from "../../../support/fixtures/helmRelease.ts";
-import { FILE_CONFIG, MovedChartFixture, PEBBLE_CONFIG } from "../../../support/fixtures/movedChartFixture.ts";
+import {
+  FILE_CONFIG,
+  MovedChartFixture,
+  PEBBLE_CONFIG,
+} from "../../../support/fixtures/movedChartFixture.ts";
 import { RELEASE, type StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { renderedText } from "../../../../components/server/renderedConfig.ts";
 

@@ -4,7 +4,12 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { showValues } from "../../../../components/release/values/valuesToApply.ts";
 import { raftLayer } from "../../../../components/release/values/raftLayer.ts";
-import { APPLICATION, application, ExternalFixture, RAFT } from "../../../support/fixtures/externalFixture.ts";
+import {
+  APPLICATION,
+  application,
+  ExternalFixture,
+  RAFT,
+} from "../../../support/fixtures/externalFixture.ts";
 import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease.ts";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
 import { tempFolder } from "../../../support/tempFolder.ts";

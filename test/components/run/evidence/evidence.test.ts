@@ -188,6 +188,9 @@ describe("a stage in the rehearsal evidence", () => {
       /^step a found its work already done, but that work was not done/,
     );
     const first = [entry("a", "act"), entry("a", "done"), ...found.slice(1)];
-    assert.match(notPassed(recordsOf(first), ["a", "b", "c"], "p1") ?? "", /^step c found its work already done/);
+    assert.match(
+      notPassed(recordsOf(first), ["a", "b", "c"], "p1") ?? "",
+      /^step c found its work already done/,
+    );
   });
 });

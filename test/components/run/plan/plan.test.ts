@@ -7,11 +7,7 @@ import { PLAN_TEXT, planText } from "../../../support/program/planText.ts";
 describe("the plan of steps", () => {
   it("matches the recorded plan.txt for every migration method", () => {
     const text = readFileSync(PLAN_TEXT, "utf8");
-    assert.equal(
-      planText(),
-      text,
-      "if the change is wanted, run: node test/support/program/planText.ts",
-    );
+    assert.equal(planText(), text, "if the change is wanted, run: node test/support/program/planText.ts");
   });
 
   it("names, for each method, the steps that step stop repeats first, and those that then run in its process", () => {

@@ -27,7 +27,15 @@ function gateWith(scenario: Scenario, fault?: (typeof FAULTS)[number]) {
 /** The case of "switching" tells whether the server is down, so it is left out. */
 function progressIn(state: ClusterState) {
   const { phase, completed, isOnRaft, copiesInPod, rollback, outage } = migrationIn(state);
-  return { name: phase.name, completed, isOnRaft, copiesInPod, rollback, outage, oldStore: migrationIn(state).oldStore };
+  return {
+    name: phase.name,
+    completed,
+    isOnRaft,
+    copiesInPod,
+    rollback,
+    outage,
+    oldStore: migrationIn(state).oldStore,
+  };
 }
 
 describe("an unhealthy server or a missing token, at any point of a migration or a rollback", () => {

@@ -10,7 +10,13 @@ import { keyProofJob } from "../../../../components/jobs/stepJobs.ts";
 import { podOfJob } from "../../../support/fakes/jobsEnd.ts";
 import { provesKeys } from "../../../support/fakes/keyProofJobs.ts";
 import { sealedStore } from "../../../support/fixtures/sealedStore.ts";
-import { STEP_KEY, StepFixture, JOBS, STATEFUL_SET, KEY_SECRET } from "../../../support/fixtures/stepContext.ts";
+import {
+  STEP_KEY,
+  StepFixture,
+  JOBS,
+  STATEFUL_SET,
+  KEY_SECRET,
+} from "../../../support/fixtures/stepContext.ts";
 import { refuses } from "../../../support/refuses.ts";
 import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture.ts";
 import { printed } from "../../../support/printed.ts";

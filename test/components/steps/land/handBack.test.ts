@@ -10,7 +10,13 @@ import { rollbackFlux } from "../../../../components/steps/rollback/rollbackFlux
 import { managedBy } from "../../../support/fakes/fakeFields.ts";
 import { byFlux, LandedFixture, OWNER } from "../../../support/fixtures/landedFixture.ts";
 import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
-import { PODS, RAFT_VALUES, RELEASE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext.ts";
+import {
+  PODS,
+  RAFT_VALUES,
+  RELEASE,
+  STATEFUL_SET,
+  StepFixture,
+} from "../../../support/fixtures/stepContext.ts";
 import { findsDone, refusesToAct } from "../../../support/refuses.ts";
 
 const TIME = "2026-11-24T07:00:00Z";

@@ -20,7 +20,8 @@ const [MAIN] = SERVICE_VALUES;
 
 const underFlux = () => withServiceValues(new StepFixture(STEP).release(raftValues(1), true));
 const releaseOf = ({ kube, context }: StepFixture) => readRelease(kube, context.input);
-const added = async ({ context }: StepFixture) => addedServiceValues(deriveState(await context.journal.entries()));
+const added = async ({ context }: StepFixture) =>
+  addedServiceValues(deriveState(await context.journal.entries()));
 
 async function restored(fixture: StepFixture) {
   await deliveryOf(fixture.context.input).restoreValues(fixture.context, await releaseOf(fixture));

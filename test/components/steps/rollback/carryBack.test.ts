@@ -50,7 +50,10 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
       "F78",
       /cannot be stored in file storage.*openbao-0 serves from Raft again.*rollback -- prod --one-node/s,
     );
-    assert.equal(otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node"), undefined);
+    assert.equal(
+      otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node"),
+      undefined,
+    );
   });
 
   it("restarts the server on Raft if the old file storage is damaged, and says that the next run builds a new one (F18)", async () => {
@@ -69,7 +72,9 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
     await assert.rejects(swap(fixture), /was killed/);
     assert.deepEqual(fixture.kube.writesTo(SCALE, "mergePatch"), []);
     assert.deepEqual(
-      commandsOf(otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node")?.remedy ?? []),
+      commandsOf(
+        otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node")?.remedy ?? [],
+      ),
       [rollback("keep-writes")],
     );
   });

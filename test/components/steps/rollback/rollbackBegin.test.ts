@@ -3,7 +3,13 @@ import { isPaused } from "../../../../components/release/pause/pauseRecord.ts";
 import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin.ts";
 import { APPLYING_ANNOTATION } from "../../../../components/release/release.ts";
 import type { MethodName } from "../../../../components/config/migrationMethod.ts";
-import { RAFT_VALUES, StepFixture, RELEASE, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext.ts";
+import {
+  RAFT_VALUES,
+  StepFixture,
+  RELEASE,
+  JOBS,
+  pausedOnRaft,
+} from "../../../support/fixtures/stepContext.ts";
 import { annotated, moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture.ts";
 import { findsDone, refusesToAct } from "../../../support/refuses.ts";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease.ts";

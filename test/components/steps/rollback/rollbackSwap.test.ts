@@ -62,6 +62,9 @@ describe("step rollback-swap, when it runs its Job,", () => {
       "F18",
       /power failure.*--replicas=1.*npm run rollback -- prod$/s,
     );
-    assert.equal(otherModeRefusal(deriveState(await fixture.context.journal.entries()), "keep-writes"), undefined);
+    assert.equal(
+      otherModeRefusal(deriveState(await fixture.context.journal.entries()), "keep-writes"),
+      undefined,
+    );
   });
 });

@@ -10,7 +10,11 @@ import { keepRunningImage, refuseUnlessWayBack } from "../../../../components/st
 import { runPhases } from "../../../../components/steps/runStep.ts";
 import { revisionPath } from "../../../support/fixtures/helmRelease.ts";
 import { ArgocdFixture } from "../../../support/fixtures/argocdFixture.ts";
-import { FILE_CONFIG, MovedChartFixture, PEBBLE_CONFIG } from "../../../support/fixtures/movedChartFixture.ts";
+import {
+  FILE_CONFIG,
+  MovedChartFixture,
+  PEBBLE_CONFIG,
+} from "../../../support/fixtures/movedChartFixture.ts";
 import { RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
 import { refuses } from "../../../support/refuses.ts";
 

@@ -43,7 +43,10 @@ describe("the rehearsal's scan for leaked secrets", () => {
 
   // The scripts of the Jobs appear in the API server's audit log, so a marker in them would fail every rehearsal.
   it("does not find the marker in the program's own source files", () => {
-    assert.deepEqual(filesWith(encodingsOf(CANARY), [join(import.meta.dirname, "../../../../components")]), []);
+    assert.deepEqual(
+      filesWith(encodingsOf(CANARY), [join(import.meta.dirname, "../../../../components")]),
+      [],
+    );
   });
 
   it("finds a secret in a gzip file", () => {

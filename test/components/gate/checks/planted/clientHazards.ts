@@ -1,7 +1,18 @@
 import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao.ts";
 import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes.ts";
-import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
-import { base64, NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture.ts";
+import {
+  RESTORE,
+  RAFT_CONFIG,
+  rendered,
+  soleRaftFixture,
+} from "../../../../support/fixtures/carryFixtures.ts";
+import {
+  base64,
+  NS,
+  raftFixture,
+  RELEASE,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture.ts";
 import { FILE, started } from "./configHazards.ts";
 import { server } from "./hazardParts.ts";
 import type { PlantedHazard } from "./plantedHazard.ts";

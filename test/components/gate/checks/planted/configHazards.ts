@@ -1,4 +1,9 @@
-import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
+import {
+  RESTORE,
+  RAFT_CONFIG,
+  rendered,
+  soleRaftFixture,
+} from "../../../../support/fixtures/carryFixtures.ts";
 import {
   base64,
   NS,

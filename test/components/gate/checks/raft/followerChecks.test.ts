@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { blocks, formatReport } from "../../../../../components/gate/report.ts";
-import { followerHazards, variables, withHook, withListener, withServer } from "../planted/followerHazards.ts";
+import {
+  followerHazards,
+  variables,
+  withHook,
+  withListener,
+  withServer,
+} from "../planted/followerHazards.ts";
 import { template } from "../planted/hazardParts.ts";
 import { byHand, freeVolume } from "../planted/storageHazards.ts";
 import {

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { policiesDigest, restrictedDirections } from "../../../../../components/stages/restrictedDirections.ts";
+import {
+  policiesDigest,
+  restrictedDirections,
+} from "../../../../../components/stages/restrictedDirections.ts";
 import {
   openPolicy,
   POLICIES,

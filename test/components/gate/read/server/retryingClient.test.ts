@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import * as http from "node:http";
 import { retryingClient } from "../../../../../components/gate/read/server/retryingClient.ts";
-import { isBusy, openBaoAt, type OpenBaoUnreachable } from "../../../../../components/openbao/openBaoClient.ts";
+import {
+  isBusy,
+  openBaoAt,
+  type OpenBaoUnreachable,
+} from "../../../../../components/openbao/openBaoClient.ts";
 import { listen } from "../../../../support/cleanUp.ts";
 
 /** Asks a server that treats its first `failures` requests with `fail`. */

@@ -314,9 +314,9 @@ describe("step resume, with the values deployed from Git (hazard F69),", () => {
   it("does not count the migration as landed after it had to suspend Flux again, and still notices if somebody ends the pause (F53, F67)", async () => {
     await squashMerge(bare, GIT.branch);
     const landedAt = async () => {
- const { phase } = await readState(fixture.context);
- return phase.name === "landed" ? phase.at : undefined;
- };
+      const { phase } = await readState(fixture.context);
+      return phase.name === "landed" ? phase.at : undefined;
+    };
     applies = { standalone: { enabled: true } };
     await refused(/suspended again/);
     assert.equal(await landedAt(), undefined);

@@ -4,7 +4,12 @@ import { join } from "node:path";
 import { checks } from "../../../../../../components/gate/checks/checks.ts";
 import { formatReport } from "../../../../../../components/gate/report.ts";
 import { gitIn, gitTemplate, type Git } from "../../../../../support/fixtures/gitTemplate.ts";
-import { base64, configOf, standaloneFixture, UNSEAL_KEY } from "../../../../../support/fixtures/gateFixture.ts";
+import {
+  base64,
+  configOf,
+  standaloneFixture,
+  UNSEAL_KEY,
+} from "../../../../../support/fixtures/gateFixture.ts";
 import { tempFolder } from "../../../../../support/tempFolder.ts";
 
 const OTHER = "ab".repeat(32);
