@@ -68,7 +68,7 @@ describe("the output whatYouMustDo", () => {
     const fixture = landed().patch(`${BATCH}/cronjobs/tar`, cronJobOf(onDataVolume(true)));
     fixture.kube.config.currentContext = context;
     const gate = await fixture.gate(configOf({ stage: "land" }));
-    const { whatYouMustDo } = dutiesOutput({ ...gate, kube: fixture.kube, journal: [] }, pulumi.output(true));
+    const { whatYouMustDo } = dutiesOutput({ ...gate, kube: fixture.kube }, pulumi.output(true));
     return new Promise<string[]>((resolve) => whatYouMustDo!.apply(resolve));
   }
 
