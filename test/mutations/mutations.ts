@@ -189,7 +189,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "openbao/openbao#2466",
     says: "OpenBao 2.5.0 is accepted although it cannot unseal the store that it has migrated",
-    guard: "components/openbao/sources.ts",
+    guard: "components/sources/sourceKinds.ts",
     find: 'compareVersions(version, FAULTY_RELEASE) === 0 ? "faulty" : "taken"',
     by: '"taken"',
     test: GATE,

@@ -1,7 +1,7 @@
 // Works out which store has the data. A running server and the journal come first, then what was seen on the volume. Only
 // if the volume could not be searched does the release's history suggest a store.
 import { tagOf } from "../../openbao/imageTag.ts";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";

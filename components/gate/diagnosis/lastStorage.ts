@@ -1,6 +1,6 @@
 // Tells from the release's history which storage served last. That is a presumption, for when the volume cannot be searched.
 import { tagOf } from "../../openbao/imageTag.ts";
-import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { hasFileStorage, lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { pod0, server0 } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";

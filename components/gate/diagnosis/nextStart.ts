@@ -4,7 +4,7 @@ import { clean } from "../../text/text.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
-import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { hasFileStorage, lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { assumedStore, dataPlaceOf, type DataPlace } from "./dataPlace.ts";
 import { lastStorage } from "./lastStorage.ts";
 import { seenStores } from "./seenStores.ts";

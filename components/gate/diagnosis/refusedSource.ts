@@ -1,6 +1,6 @@
 // Recognises a server that this release does not migrate, whatever the user changes or decides.
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
-import { refusalOf } from "../../openbao/sources.ts";
+import { refusalOf } from "../../sources/sourceKinds.ts";
 import { server0, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";

@@ -5,7 +5,7 @@ import { isAtLeast, versionNumbers } from "../../text/version.ts";
 import { helm, own, rollback } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
-import { hasFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { hasFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { valueOr } from "../read/observed.ts";
 import type { ServerRevision } from "../read/server/readRevisions.ts";

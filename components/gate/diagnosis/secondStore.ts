@@ -12,7 +12,7 @@ import { mayReplace, replace } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
 import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores.ts";
 import { pod0, server0, recordsIn } from "../derived/progress.ts";
-import { storageName } from "../../openbao/sources.ts";
+import { storageName } from "../../sources/sourceKinds.ts";
 
 const DETAILS = "troubleshooting.md#the-empty-server-was-initialised";
 

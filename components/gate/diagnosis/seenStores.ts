@@ -2,8 +2,8 @@
 import { posix } from "node:path";
 import { docsPath, kubectl, type Command } from "../../config/commands.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
-import { storageName } from "../../openbao/sources.ts";
+import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { storageName } from "../../sources/sourceKinds.ts";
 import type { SeenStore } from "../../server/volumeStores.ts";
 import { clean } from "../../text/text.ts";
 import { valueOr } from "../read/observed.ts";

@@ -2,7 +2,7 @@
 // it is unsealed but never becomes active, and it does not know PebbleDB at all.
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { tagOf, versionIn } from "../../openbao/imageTag.ts";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { showsNewerStore } from "../../server/failedSetup.ts";
 import { compareVersions, isKnownToBeOlder, versionNumbers } from "../../text/version.ts";

@@ -1,4 +1,4 @@
-// The places in which OpenBao itself keeps storage entries. jobs/storageFiles.sh has the rule, and the same pattern for files.
+// The places in which OpenBao itself keeps storage entries. sources/fileStorage/storageFiles.sh has the rule, and the same pattern for files.
 import type { Mount } from "../passiveEngines.ts";
 
 const UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";

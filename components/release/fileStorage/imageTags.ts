@@ -1,7 +1,7 @@
 import { valueIn, VALUES } from "../../chart/values.ts";
 import { at, listAt, textAt } from "../../cluster/fields.ts";
 import { serverContainer } from "../../cluster/serverContainer.ts";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage.ts";
+import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { versionNumbers } from "../../text/version.ts";
 
 /** Returns the tag of the server's image in a pod or a StatefulSet, as the Helm value has it: with any digest. */

@@ -11,7 +11,7 @@ needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   it("is detected by keyProof.sh just before the stop, because step file-copy may have measured it days ago", () => {
     const script = new JobScript("keyProof.sh", { offset: "0" });
     const [, times, over, margin] = /used \* (\d+) \/ (\d+) \+ (\d+)/
-      .exec(readFileSync("components/jobs/fileCopy.sh", "utf8"))!
+      .exec(readFileSync("components/sources/fileStorage/fileCopy.sh", "utf8"))!
       .map(Number);
     const stat = 'case "$*" in */core/*) echo 1000000 2000000 ;; esac';
     // This is the space that file-copy required, minus the backup copy, which already exists.

@@ -29,7 +29,7 @@ import {
 } from "../../derived/progress.ts";
 import { getsClusterValues } from "../../derived/raftSource.ts";
 import { withServer } from "../shared/withServer.ts";
-import { sourceKind } from "../../../openbao/sources.ts";
+import { sourceKind } from "../../../sources/sourceKinds.ts";
 import { amount } from "../../../text/text.ts";
 import { pathOf, VALUES } from "../../../chart/values.ts";
 import { ALREADY_MIGRATED } from "../../../run/rollbackRefusals.ts";

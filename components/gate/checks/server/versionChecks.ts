@@ -10,7 +10,7 @@ import {
 } from "../check.ts";
 import { tagOf, versionIn } from "../../../openbao/imageTag.ts";
 import type { SealStatus } from "../../../openbao/openBaoStatus.ts";
-import { sourceKind, takenVersions, versionFit } from "../../../openbao/sources.ts";
+import { sourceKind, takenVersions, versionFit } from "../../../sources/sourceKinds.ts";
 import { valueOr } from "../../read/observed.ts";
 import {
   cutoverIsUnderWay,

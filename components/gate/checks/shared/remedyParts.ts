@@ -10,7 +10,7 @@ import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys.ts";
 import { TRANSIT_CACHE_CHECK } from "../../../run/stepInput.ts";
 import { waive } from "../../waivers.ts";
 import { tagOf } from "../../../openbao/imageTag.ts";
-import { hasFileStorage } from "../../../openbao/lacksFileStorage.ts";
+import { hasFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 import { isTagOlder } from "../../diagnosis/storeVersion.ts";
 import { unsealCommand } from "../../diagnosis/remedies.ts";
 

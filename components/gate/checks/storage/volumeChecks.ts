@@ -47,7 +47,7 @@ import { VALUES } from "../../../chart/values.ts";
 
 const GIB = 1024 ** 3;
 /**
- * The free space that step file-copy (jobs/fileCopy.sh) requires, as a multiple of the store's size. It
+ * The free space that step file-copy (sources/fileStorage/fileCopy.sh) requires, as a multiple of the store's size. It
  * covers the backup copy, the later Raft store, and a margin.
  */
 export const COPY_FACTOR = 2.5;

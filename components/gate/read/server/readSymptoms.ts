@@ -9,7 +9,7 @@ import { hasFurtherConfig } from "../../../openbao/config/configFiles.ts";
 import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener.ts";
 import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig.ts";
 import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads.ts";
-import { lacksFileStorage } from "../../../openbao/lacksFileStorage.ts";
+import { lacksFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 import { renderedConfig, renderedStorage } from "../../../release/liveRelease.ts";
 import { repeatedElections } from "../../../server/elections.ts";
 import { readElectionFacts } from "../../../server/explainElections.ts";

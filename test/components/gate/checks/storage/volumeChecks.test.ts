@@ -37,7 +37,7 @@ async function rowOf(fixture: GateFixture, values: Record<string, unknown> = {})
 
 describe("check data-room (F33)", () => {
   it("requires exactly as much free space as step file-copy does", () => {
-    const script = readFileSync("components/jobs/fileCopy.sh", "utf8");
+    const script = readFileSync("components/sources/fileStorage/fileCopy.sh", "utf8");
     const [, times, over, marginKiB] = /used \* (\d+) \/ (\d+) \+ (\d+)/.exec(script)!.map(Number);
     assert.equal(times! / over!, COPY_FACTOR);
     assert.equal(marginKiB! * 1024, RAFT_FLOOR);

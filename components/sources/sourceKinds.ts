@@ -1,7 +1,7 @@
 // Says which storage this program migrates, and on which versions of OpenBao.
 import { clean } from "../text/text.ts";
 import { compareVersions, versionNumbers } from "../text/version.ts";
-import type { SealStatus } from "./openBaoStatus.ts";
+import type { SealStatus } from "../openbao/openBaoStatus.ts";
 
 /** A kind of storage that this program migrates. */
 export interface SourceKind {

@@ -1,4 +1,4 @@
-import { isAtLeast, versionNumbers } from "../text/version.ts";
+import { isAtLeast, versionNumbers } from "../../text/version.ts";
 
 /** True for OpenBao 2.7 and later, which have removed file storage. False if the text names no version. */
 export function lacksFileStorage(version = ""): boolean {
