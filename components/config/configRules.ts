@@ -52,7 +52,7 @@ export const METHOD_RULES = [
     ];
   }),
   rule(["carry", "backup"], ({ carry, backup }) =>
-    backup?.file === undefined || MIGRATION_METHODS[carry].fromFileStorage
+    backup?.file === undefined || MIGRATION_METHODS[carry].copiesEntries
       ? []
       : [unusedKeyFinding("backup.file", carry, "migrate")],
   ),
@@ -108,7 +108,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
     ];
   }),
   rule(["cleanup", "carry"], ({ cleanup, carry }) =>
-    cleanup === undefined || MIGRATION_METHODS[carry].fromFileStorage
+    cleanup === undefined || MIGRATION_METHODS[carry].copiesEntries
       ? []
       : [
           cleanupFinding(

@@ -1,4 +1,5 @@
 import { METHOD_CONFIG_VALUES } from "./carryConfig.ts";
+import { SOURCE_KINDS } from "../sources/sourceKinds.ts";
 
 /**
  * The names of the migration methods. `carry: restore` covers two of them: "restore" takes a snapshot from the
@@ -22,10 +23,10 @@ export interface MigrationMethod {
   readonly oneNode: boolean;
 
   /**
-   * The file storage is copied to Raft entry by entry, and remains on the volume. This program generates the
+   * The old store is copied to Raft entry by entry, and remains on the volume. This program generates the
    * server config for Raft.
    */
-  readonly fromFileStorage: boolean;
+  readonly copiesEntries: boolean;
   /** The store stays where it is, and the server is not stopped. */
   readonly keepsStore: boolean;
   /** `<release>-0` starts on an empty Raft store, and this program initialises it. */
@@ -64,9 +65,11 @@ export interface MigrationMethod {
   readonly comparedWith: "cutover" | "restored" | "reseeded";
 }
 
+const SOURCE_TYPES = SOURCE_KINDS.map(({ type }) => type);
+
 const COMMON = {
   oneNode: false,
-  fromFileStorage: false,
+  copiesEntries: false,
   keepsStore: false,
   startsEmpty: false,
   makesNewKeys: false,
@@ -84,8 +87,8 @@ export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = 
   migrate: {
     ...COMMON,
     name: "migrate",
-    sources: ["file"],
-    fromFileStorage: true,
+    sources: SOURCE_TYPES,
+    copiesEntries: true,
     neededToStop: ["file-copy", "inventory-cutover", "trial-cutover"],
     readyBy: "carry",
     keyProvedBy: [],
@@ -102,7 +105,7 @@ export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = 
   "restore-file": {
     ...RESTORE,
     name: "restore-file",
-    sources: ["file", "raft"],
+    sources: [...SOURCE_TYPES, "raft"],
     fromSnapshotFile: true,
     neededToStop: ["snapshot"],
     comparedWith: "restored",
@@ -110,7 +113,7 @@ export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = 
   reseed: {
     ...EMPTY,
     name: "reseed",
-    sources: ["file", "raft"],
+    sources: [...SOURCE_TYPES, "raft"],
     makesNewKeys: true,
     neededToStop: ["reseed-check"],
     movedBy: "init",

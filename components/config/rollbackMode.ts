@@ -31,5 +31,5 @@ export function requestedRollbackMode({
   readonly carry: MethodName;
 }): RollbackMode | undefined {
   if (rollback !== true) return rollback || undefined;
-  return MIGRATION_METHODS[carry].fromFileStorage ? "keep-writes" : "one-node";
+  return MIGRATION_METHODS[carry].copiesEntries ? "keep-writes" : "one-node";
 }

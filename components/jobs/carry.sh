@@ -267,7 +267,7 @@ else
 fi
 # From here on, the file storage is the authoritative store. Remove this program's fence file, because migrate
 # refuses to read a fenced storage.
-remove_blocker lock "$DATA/core/_migration"
+lift_fence
 
 # The source must be an initialised file storage that no other `bao operator migrate` has locked.
 [ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'

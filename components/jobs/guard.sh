@@ -42,7 +42,7 @@ case $GUARD in
   none)
     remove_partial_copies || true
     remove_blocker guard "$DATA/vault.db"
-    remove_blocker lock "$DATA/core/_migration"
+    lift_fence
     ;;
 esac
 finish "$EXIT_OK" "{\"guard\":\"$GUARD\"}"

@@ -2,10 +2,12 @@
 # Functions for the two files that keep a server from starting on the wrong store on the volume of openbao-0:
 # - The guard is a text file in the place of vault.db. A server that is configured for Raft exits at its
 #   start, until the real store replaces the guard.
-# - The fence file is core/_migration, the lock of `bao operator migrate`. A server that is configured for
-#   file storage logs its text and waits.
+# - The fence file keeps a server from starting on the old store (fence.sh).
 # Marker files in $KEEP: guard and lock are copies of these two files, which show that this program wrote
 # them.
+
+# shellcheck source=fence.sh
+. /job/fence.sh
 
 EXIT_NO_SPACE=24
 
@@ -30,17 +32,6 @@ remove_blocker() {
   [ -e "$KEEP/$1" ] || return 0
   if cmp -s "$KEEP/$1" "$2"; then rm -f "$2" && flush "${2%/*}"; fi
   rm -f "$KEEP/$1"
-}
-
-# Sets the fence file, which keeps a server from starting on the file storage. An existing lock of a killed
-# `bao operator migrate` is kept, because it also stops the server from starting. An empty file is replaced.
-set_fence() {
-  [ -s "$DATA/core/_migration" ] || install_blocker lock "$DATA/core/_migration"
-}
-
-# Succeeds if this program's fence file, which blocks the file storage, is in place and intact.
-has_fence() {
-  [ -s "$KEEP/lock" ] && cmp -s "$KEEP/lock" "$DATA/core/_migration"
 }
 
 # Succeeds if vault.db is the placeholder with which this program blocks a start on Raft, and not a database.

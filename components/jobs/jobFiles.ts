@@ -1,9 +1,21 @@
 import type { V1Volume } from "@kubernetes/client-node";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../config/projectRoot.ts";
+import { SOURCE_KINDS } from "../sources/sourceKinds.ts";
 
-const SCRIPTS = join(PROJECT_ROOT, "components/jobs");
+/** The scripts that know the files of a kind of source are in its folder. In a pod, all are in /job. */
+export const SCRIPT_FOLDERS = ["jobs", ...SOURCE_KINDS.map(({ folder }) => `sources/${folder}`)].map((folder) =>
+  join(PROJECT_ROOT, "components", folder),
+);
+
+/** Returns the path of a Job's script. @throws Error if no folder has it */
+export function scriptPath(name: string): string {
+  const path = SCRIPT_FOLDERS.map((folder) => join(folder, name)).find(existsSync);
+  if (path === undefined) throw new Error(`there is no script ${name}; this is a bug`);
+  return path;
+}
+
 /**
  * Scripts that every Job needs: each script sources prelude.sh, which sources the replacements for find,
  * xargs and cmp.
@@ -44,7 +56,7 @@ interface Scripts {
 }
 
 /**
- * Reads a Job's script and the scripts that it sources from components/jobs, and returns their texts by file
+ * Reads a Job's script and the scripts that it sources, and returns their texts by file
  * name. It skips a script that the Job brings in its own `files`.
  */
 export function readJobScripts({ script, sourcedScripts = [], files }: Scripts): Record<string, string> {
@@ -56,7 +68,7 @@ export function readJobScripts({ script, sourcedScripts = [], files }: Scripts):
 const scriptTexts = new Map<string, string>();
 
 function scriptText(name: string): string {
-  const text = scriptTexts.get(name) ?? readFileSync(join(SCRIPTS, name), "utf8");
+  const text = scriptTexts.get(name) ?? readFileSync(scriptPath(name), "utf8");
   scriptTexts.set(name, text);
   return text;
 }

@@ -53,9 +53,9 @@ export type ServerVolume = "audit" | "data";
 export interface NodeJob {
   /** Name of the Job. */
   readonly name: string;
-  /** The script that the Job runs: a file in components/jobs, or a key of `files`. */
+  /** The script that the Job runs: the name of a script (jobFiles.ts), or a key of `files`. */
   readonly script: string;
-  /** The files in components/jobs that the script sources. */
+  /** The scripts that the script sources. */
   readonly sourcedScripts?: readonly string[];
   /**
    * Additional files for the script's folder, as file name -> text. They are stored in pod annotations, so

@@ -27,7 +27,7 @@ export function fileCopyJob(
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
-    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh", "liveCopy.sh", "otherFiles.sh"],
+    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "liveStorage.sh", "liveCopy.sh", "otherFiles.sh"],
     files: { logs: logs.map((log) => `${log}\n`).join("") },
     ...(mountsAudit && { volumes: ["data", "audit"], env: { AUDIT: "/openbao/audit" } }),
     graceSeconds: REMOVE_COPY_SECONDS,
@@ -65,7 +65,7 @@ export function keyProofJob(
   return {
     name: "openbao-raft-key-proof",
     script: "keyProof.sh",
-    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh"],
+    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "liveStorage.sh"],
     files: { offset: String(offset) },
     readOnly: true,
     besideServer: true,
@@ -111,7 +111,7 @@ export function trialJob(
     script: "trial.sh",
     sourcedScripts: [
       "storageFiles.sh",
-      "migrate.sh",
+      "view.sh", "migrate.sh",
       "liveStorage.sh",
       "liveCopy.sh",
       "serve.sh",
@@ -139,7 +139,7 @@ export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
   return {
     ...job,
     script: "trialBack.sh",
-    sourcedScripts: ["storageFiles.sh", "migrate.sh", "serve.sh", "fromRaft.sh"],
+    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "serve.sh", "fromRaft.sh"],
   };
 }
 
@@ -217,7 +217,7 @@ export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: s
   return {
     name: "openbao-raft-guard",
     script: "guard.sh",
-    sourcedScripts: ["guardFiles.sh"],
+    sourcedScripts: ["fence.sh", "guardFiles.sh"],
     files: { guard: GUARD_TEXT, lock: FENCE },
     env: { GUARD: guard },
     timeoutSeconds: podTimeoutSeconds,
@@ -258,7 +258,7 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh", "guardFiles.sh", "carriedFiles.sh"],
+    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "liveStorage.sh", "fence.sh", "guardFiles.sh", "carriedFiles.sh"],
     files: { ...files, guard: GUARD_TEXT, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
@@ -313,7 +313,7 @@ export function oldRaftAsideJob(
   return {
     name: "openbao-raft-set-aside",
     script: "setOldRaftAside.sh",
-    sourcedScripts: ["guardFiles.sh"],
+    sourcedScripts: ["fence.sh", "guardFiles.sh"],
     files: { lock: FENCE },
     timeoutSeconds: copyTimeoutSeconds,
     ...options,

@@ -41,7 +41,7 @@ export type StepName = Pick<StepRecord, "id" | "script">;
 type Where = (method: MigrationMethod) => boolean;
 
 const EVERY: Where = () => true;
-const FILES: Where = (method) => method.fromFileStorage;
+const FILES: Where = (method) => method.copiesEntries;
 const RESEED: Where = (method) => method.makesNewKeys;
 const SNAPSHOT: Where = (method) => method.usesSnapshot;
 const FROM_FILE: Where = (method) => method.fromSnapshotFile;
@@ -55,7 +55,7 @@ const FINAL: Where = (method) => method.finalSnapshot;
  * The migration methods on which the new store has exactly the content that the old server had when it was
  * stopped.
  */
-const SAME: Where = (method) => method.fromFileStorage || method.finalSnapshot;
+const SAME: Where = (method) => method.copiesEntries || method.finalSnapshot;
 
 const REPEATED = { inStop: "repeated" } as const;
 const OUTAGE = { inStop: "outage" } as const;
@@ -263,12 +263,12 @@ export function preStopSteps(method: MigrationMethod): StepName[] {
 
 /** Returns, in order, the steps that the process of step stop continues with. Only a migration from file storage has any. */
 export function outageSteps(method: MigrationMethod): StepName[] {
-  return method.fromFileStorage ? stepsInStop("cutover", method, "outage") : [];
+  return method.copiesEntries ? stepsInStop("cutover", method, "outage") : [];
 }
 
 /** Returns, in order, the steps that the process of step rollback-stop continues with, after a migration from file storage. */
 export function rollbackOutageSteps(method: MigrationMethod): StepName[] {
-  return method.fromFileStorage ? stepsInStop("rollback", method, "outage") : [];
+  return method.copiesEntries ? stepsInStop("rollback", method, "outage") : [];
 }
 
 /** Returns true if the step comes after the stop of the server, in the cutover or in a rollback. */

@@ -2,6 +2,7 @@
 import { docsPath } from "../config/commands.ts";
 import type { MigrationMethod } from "../config/migrationMethod.ts";
 import type { OldStore, MigrationState } from "./state/migrationState.ts";
+import { isSource } from "../sources/sourceKinds.ts";
 
 /**
  * Formats a time with its age, such as "2026-11-24T12:00:00Z, 3.5 hours ago". Returns "an unknown time" if
@@ -33,9 +34,9 @@ export function methodRefusal(
   oldStore: OldStore,
   source: string | undefined,
 ): string | undefined {
-  if (method.fromFileStorage) return oldStore.isReplaced ? OTHER_METHOD : undefined;
+  if (method.copiesEntries) return oldStore.isReplaced ? OTHER_METHOD : undefined;
   const from = oldStore.isReplaced ? oldStore.setAsideFrom : source;
-  return method.startsEmpty && from === "file" ? undefined : OTHER_METHOD;
+  return method.startsEmpty && isSource(from) ? undefined : OTHER_METHOD;
 }
 
 /**

@@ -47,7 +47,7 @@ export function plannedRounds(settings: RoundSettings, migration: MigrationState
       target,
       purpose,
     });
-  if (method.fromFileStorage) {
+  if (method.copiesEntries) {
     add("backup", "trial", 1, "the trial migration opens a copy of the store on Raft for the first time");
     add("backup", "trial", 2, "the trial's test server is restarted, to prove that the copy opens again");
   }
@@ -93,7 +93,7 @@ export function remainingRounds(settings: RoundSettings, migration: MigrationSta
 export function plannedRestarts(settings: RoundSettings, migration: MigrationState): string[] {
   const { release, replicas, method, hasSnapshotDrill } = settings;
   // Without a trial migration, nothing else tests a second start. With one node, nothing tests a second server.
-  if (!method.fromFileStorage || replicas === 1)
+  if (!method.copiesEntries || replicas === 1)
     return Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
   // A cluster that grows from one node has had its drill, and the first server's config may now name the new nodes.
   const hasGrown = recordsBeforeGrowth(migration, replicas).step("restart-nodes").isDone;

@@ -12,6 +12,7 @@ import {
 import { isLeader, sealStatus } from "../openbao/openBaoStatus.ts";
 import { Refused, type StepContext } from "../run/step.ts";
 import { TRANSIT_CACHE_CHECK, UNUSED_KV_CHECK } from "../run/stepInput.ts";
+import { isSource } from "../sources/sourceKinds.ts";
 
 const STORE_AND_WAIVE = [
   ...STORE_KEYS_FIRST,
@@ -32,7 +33,7 @@ export async function protectLeaderMemory(ctx: StepContext, pods: readonly strin
 
 async function leadsRaft(ctx: StepContext, pod: string): Promise<boolean> {
   try {
-    return (await isLeader(ctx.bao(pod))) && (await sealStatus(ctx.bao(pod))).storageType !== "file";
+    return (await isLeader(ctx.bao(pod))) && !isSource((await sealStatus(ctx.bao(pod))).storageType);
   } catch {
     // Nothing can be rescued from a server that does not answer, and a new pod may be its only cure.
     return false;

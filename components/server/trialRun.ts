@@ -186,7 +186,7 @@ async function planCopy<T>(
       "start-3.hcl": trialConfig(source, {
         ...server,
         path: "/scratch/file",
-        onFile: true,
+        isOnOldStore: true,
         rawStorage: opens && starts === "control",
       }),
       [`start-${UNLOADED_START}.hcl`]: onRaft,

@@ -33,5 +33,5 @@ export function isBlockedByGuard(
   { input }: StepContext,
   { isMigrated, valuesSelectRaft, status0 }: ServerState,
 ): boolean {
-  return input.method.fromFileStorage && valuesSelectRaft && !isMigrated && status0 === undefined;
+  return input.method.copiesEntries && valuesSelectRaft && !isMigrated && status0 === undefined;
 }

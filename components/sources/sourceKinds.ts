@@ -1,27 +1,35 @@
 // Says which storage this program migrates, and on which versions of OpenBao.
 import { clean } from "../text/text.ts";
 import { compareVersions, versionNumbers } from "../text/version.ts";
-import type { SealStatus } from "../openbao/openBaoStatus.ts";
+import { FILE_STORAGE } from "./fileStorage/fileStorage.ts";
+import type { SourceKind, Versions } from "./sourceKind.ts";
 
-/** A kind of storage that this program migrates. */
-export interface SourceKind {
-  /** The oldest and the newest minor release, such as "2.4". */
-  readonly oldest: string;
-  readonly newest: string;
-}
+export const SOURCE_KINDS: readonly SourceKind[] = [FILE_STORAGE];
 
-/** The kinds of storage, by the `storage_type` that a server reports. */
-const SOURCE_KINDS: Readonly<Record<string, SourceKind>> = {
-  file: { oldest: "2.4", newest: "2.6" },
-  raft: { oldest: "2.4", newest: "2.7" },
-};
+/** A single Raft node is migrated, too, but its entries are not copied. */
+const RAFT_VERSIONS: Versions = { oldest: "2.4", newest: "2.7" };
 
 const STORAGE_NAMES: ReadonlyMap<string, string> = new Map([
-  ["file", "file storage"],
+  ...SOURCE_KINDS.map(({ type, name }) => [type, name] as const),
   ["raft", "Raft"],
   ["pebbledb", "PebbleDB"],
   ["postgresql", "PostgreSQL"],
 ]);
+
+export function sourceKind(storageType: string | undefined): SourceKind | undefined {
+  return SOURCE_KINDS.find(({ type }) => type === storageType);
+}
+
+/** Tells an old store that is copied to Raft from Raft itself, and from a storage that this program does not migrate. */
+export function classifyStorage(storageType: string | undefined): "source" | "raft" | "foreign" {
+  if (storageType === "raft") return "raft";
+  return sourceKind(storageType) === undefined ? "foreign" : "source";
+}
+
+/** Returns true if a server with this storage is on the old store. It is false if the storage is not known. */
+export function isSource(storageType: string | undefined): boolean {
+  return classifyStorage(storageType) === "source";
+}
 
 /** Returns the name of a storage type for use in a sentence. */
 export function storageName(storageType: string): string {
@@ -32,15 +40,15 @@ export function storageName(storageType: string): string {
 const FAULTY_RELEASE = "2.5.0";
 
 /** Returns undefined for a storage type that this program does not migrate. */
-export function sourceKind(storageType: string): SourceKind | undefined {
-  return Object.hasOwn(SOURCE_KINDS, storageType) ? SOURCE_KINDS[storageType] : undefined;
+export function versionsOf(storageType: string): Versions | undefined {
+  return storageType === "raft" ? RAFT_VERSIONS : sourceKind(storageType);
 }
 
 /** How a version relates to those on which a kind of storage is migrated. */
 export type VersionFit = "taken" | "too-old" | "faulty" | "too-new";
 
 /** Returns undefined if the text does not name one release, as the tags "2.6" and "latest" do not. */
-export function versionFit({ oldest, newest }: SourceKind, version: string): VersionFit | undefined {
+export function versionFit({ oldest, newest }: Versions, version: string): VersionFit | undefined {
   const [major, minor, patch] = versionNumbers(version);
   if (patch === undefined) return undefined;
   if (compareVersions(`${major}.${minor}`, oldest) < 0) return "too-old";
@@ -49,7 +57,7 @@ export function versionFit({ oldest, newest }: SourceKind, version: string): Ver
 }
 
 /** Names the versions on which a kind of storage is migrated, such as "OpenBao 2.4 to 2.6, except 2.5.0". */
-export function takenVersions({ oldest, newest }: SourceKind): string {
+export function takenVersions({ oldest, newest }: Versions): string {
   return `OpenBao ${oldest} to ${newest}, except ${FAULTY_RELEASE}`;
 }
 
@@ -60,11 +68,11 @@ export function takenVersions({ oldest, newest }: SourceKind): string {
 export function refusalOf({
   storageType,
   version,
-}: Pick<SealStatus, "storageType" | "version">): string | undefined {
-  const kind = sourceKind(storageType);
+}: { readonly storageType: string; readonly version: string }): string | undefined {
+  const kind = versionsOf(storageType);
   const refusal = "this release of the program does not migrate";
   if (kind === undefined)
-    return `${refusal} ${storageName(storageType)}, only ${Object.keys(SOURCE_KINDS).map(storageName).join(" and ")}`;
+    return `${refusal} ${storageName(storageType)}, only ${[...SOURCE_KINDS.map(({ name }) => name), "Raft"].join(" and ")}`;
   return versionFit(kind, version) === "too-new"
     ? `${refusal} OpenBao ${clean(version)}. On ${storageName(storageType)}, it knows the versions up to ${kind.newest}`
     : undefined;

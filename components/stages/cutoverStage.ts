@@ -20,8 +20,8 @@ export class CutoverStage extends MigrationStage {
   constructor(name: string, args: CutoverStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("cutover", "openbao-migration:components:CutoverStage", name, args.config, opts);
     const { config } = args;
-    const { fromFileStorage, keepsStore } = migrationMethod(config);
-    const userAppliesValues = deliveryOf(config).userAppliesValues && fromFileStorage;
+    const { copiesEntries, keepsStore } = migrationMethod(config);
+    const userAppliesValues = deliveryOf(config).userAppliesValues && copiesEntries;
 
     // 1. While the old server runs: pause the release, take the inventory, and repeat the tests of stage backup.
     // A server that is a Raft node already only gets the Helm values for a cluster, and keeps running.

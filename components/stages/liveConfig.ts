@@ -47,7 +47,7 @@ export async function readLiveConfig(
   const hasRaftLayer =
     release.hasRaftLayer || migration.step("hand-back").starts.some(({ observed }) => observed.hadRaftLayer);
   const method = migrationMethod(config);
-  const { fromFileStorage } = method;
+  const { copiesEntries } = method;
   if (method.keepsStore) {
     if (!derivesValues(method, migration)) return {};
     const applied = areValuesAhead(method, migration) ? undefined : existingRaftConfig(release);
@@ -57,14 +57,14 @@ export async function readLiveConfig(
       setNodeId: await readSetNodeId(kube, config, method),
     };
   }
-  if (!fromFileStorage && wantsRaft(release) && !hasRaftLayer) return {};
+  if (!copiesEntries && wantsRaft(release) && !hasRaftLayer) return {};
   // Once the migration is permanent (stage land), the Raft config may have been changed in Git. Use the live
   // one, so that a stack with a new Pulumi state does not overwrite it with the config of the cutover.
   const landed = migration.phase.name === "landed" ? existingRaftConfig(release) : undefined;
   const raftConfig = asInput(landed ?? (await raftTarget(kube, config, release, store)));
   // The user is asked for the values right after that step, so no later step can change them.
   const isAsked = deliveryInfo(config).userAppliesValues && migration.step("trial-cutover").isDone;
-  if (!fromFileStorage || wantsRaft(release) || isAsked) return { raftConfig };
+  if (!copiesEntries || wantsRaft(release) || isAsked) return { raftConfig };
   return {
     raftConfig,
     async rereadRaftConfig() {

@@ -34,7 +34,7 @@ export const HOW_TO_ACCEPT =
 
 /** Returns true if step carry has verified the copy, and the user has not asked for a strict comparison. */
 export async function toleratesClients({ input, journal }: StepContext<"strict">): Promise<boolean> {
-  if (input.strict === true || !input.method.fromFileStorage) return false;
+  if (input.strict === true || !input.method.copiesEntries) return false;
   const { copiesInPod, step } = await readState({ journal });
   // The pod that has verified the copy may be gone before a run reads its result.
   return step("carry").isDone || (copiesInPod && step("carry").isFound);

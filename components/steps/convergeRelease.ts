@@ -16,7 +16,7 @@ import type { Release } from "../release/release.ts";
 
 /** The Helm values from before the migration, or the release's values for Raft with these changes. */
 export type ReleaseState =
-  { readonly storage: "file" } | { readonly storage: "raft"; readonly values?: Record<string, unknown> };
+  { readonly storage: "source" } | { readonly storage: "raft"; readonly values?: Record<string, unknown> };
 
 /**
  * Stores the desired Helm values, and has them applied unless the live objects are known to have them.
@@ -24,7 +24,7 @@ export type ReleaseState =
  * @throws Refused if the values cannot be applied (F54); KubeError with reason Timeout
  */
 export async function convergeRelease(ctx: StepContext, wanted: ReleaseState, force = false): Promise<void> {
-  if (wanted.storage === "file") return convergeOnFileStorage(ctx, force);
+  if (wanted.storage === "source") return convergeOnFileStorage(ctx, force);
   const before = await readRelease(ctx.kube, ctx.input);
   if (!isDeepStrictEqual(merged(before.values, wanted.values ?? {}), before.values))
     await deliveryOf(ctx.input).patchValues(ctx, wanted.values ?? {});

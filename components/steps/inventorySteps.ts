@@ -36,6 +36,7 @@ import { checkPostponedPeer } from "../server/firstPeer.ts";
 import { orWaitForToken } from "./waitForToken.ts";
 import { NOTE } from "../run/stepEvents.ts";
 import { resultOf, readState } from "../run/state/readState.ts";
+import { isSource } from "../sources/sourceKinds.ts";
 
 const COMPARISON_READS = ["volatile", "accepted", "strict", "namesFile"] as const;
 
@@ -67,14 +68,14 @@ export function inventoryStep(
           state: "done",
           observed: { note: "the data is on Raft already; the inventory stays as it was" },
         };
-      const wrongStorage = ctx.input.method.fromFileStorage && status0?.storageType !== "file";
+      const wrongStorage = ctx.input.method.copiesEntries && !isSource(status0?.storageType);
       if (status0 === undefined || wrongStorage || status0.sealed || (of === "moved" && !isMigrated)) {
         const found =
           status0 === undefined ? "no answer" : `storage "${status0.storageType}", sealed ${status0.sealed}`;
         return {
           state: "refuse",
           hazard: "H2",
-          why: `${ctx.input.release}-0: ${found}; expected an unsealed server${ctx.input.method.fromFileStorage ? " on file storage" : ""}`,
+          why: `${ctx.input.release}-0: ${found}; expected an unsealed server${ctx.input.method.copiesEntries ? " on file storage" : ""}`,
         };
       }
       return { state: "todo", observed: { clusterId: status0.clusterId, version: status0.version } };
@@ -84,9 +85,9 @@ export function inventoryStep(
       // In a migration from file storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
       const { method, release } = ctx.input;
-      const namesOnly = method.fromFileStorage && of === "source";
+      const namesOnly = method.copiesEntries && of === "source";
       const earlier =
-        method.fromFileStorage && label === "cutover" ? await loadInventory(ctx, "backup") : undefined;
+        method.copiesEntries && label === "cutover" ? await loadInventory(ctx, "backup") : undefined;
       const take = async (): Promise<Inventory> => {
         if (label === method.comparedWith) await makeFirstWrites(ctx, `${release}-0`);
         return takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
@@ -258,7 +259,7 @@ export async function takeInventoryFromPod(
 function unreadLine({ input: { method } }: StepContext): string {
   const unread =
     "not compared through the API: passwords, AppRole secret ids, cubbyholes, and issued and revoked certificates";
-  if (method.fromFileStorage)
+  if (method.copiesEntries)
     return `${unread}. Step carry has verified the ciphertext of every storage entry, including these`;
   return method.finalSnapshot || method.fromSnapshotFile
     ? `${unread}. They are in the snapshot, whose checksums were verified`

@@ -94,11 +94,11 @@ function jobWithPod(
 
 function jobsOf(
   statefulSet: V1StatefulSet,
-  { fromFileStorage, finalSnapshot, startsEmpty, keepsStore }: MigrationMethod,
+  { copiesEntries, finalSnapshot, startsEmpty, keepsStore }: MigrationMethod,
   config: Settings,
   node?: string,
 ) {
-  if (fromFileStorage) {
+  if (copiesEntries) {
     const mountsAudit = sharedVolumes(statefulSet).includes("audit");
     return {
       backup: [

@@ -38,7 +38,7 @@ export async function claimsAfterMove(
 ): Promise<Claim[]> {
   const { names } = options;
   // Only a migration from file storage changes which Service the Ingress points to.
-  const isRerouted = REHEARSED_METHODS[options.method].fromFileStorage && (load.roads ?? []).length > 0;
+  const isRerouted = REHEARSED_METHODS[options.method].copiesEntries && (load.roads ?? []).length > 0;
   const sinceCutover = [
     ...(isRerouted ? [servedClaim(load, journal)] : []),
     ...(keepsFileStorage(options) ? await fileStorageClaims(kube, names) : []),

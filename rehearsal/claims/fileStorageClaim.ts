@@ -39,7 +39,7 @@ export function keepsFileStorage({
   method,
   cleanup,
 }: Pick<RehearsalOptions, "context" | "method" | "cleanup">): boolean {
-  return context === undefined && REHEARSED_METHODS[method].fromFileStorage && !cleanup;
+  return context === undefined && REHEARSED_METHODS[method].copiesEntries && !cleanup;
 }
 
 /**

@@ -311,7 +311,7 @@ function migrationMethodClaim(
   { kind }: SourceSeal,
 ): Claim {
   const properties = REHEARSED_METHODS[method];
-  if (properties.fromFileStorage) {
+  if (properties.copiesEntries) {
     const carried = recordedFacts(outcome, "carry");
     // The Raft store may have more entries than the file storage. They were prepared during the trial
     // migration on a copy of the data: Raft's TLS keyring, and any repaired mount tables.

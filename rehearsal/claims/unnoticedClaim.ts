@@ -55,7 +55,7 @@ export function expectsNoFailedRequests(options: RehearsalOptions): boolean {
   const isOutsideOurControl = deliveryInfo(options).userAppliesValues;
   const hasUserValues = options.like !== undefined || options.values !== undefined;
   return (
-    REHEARSED_METHODS[options.method].fromFileStorage &&
+    REHEARSED_METHODS[options.method].copiesEntries &&
     !hasPlannedOutages(options) &&
     !isOutsideOurControl &&
     !hasUserValues &&

@@ -73,7 +73,7 @@ export function rehearsalLoad(
   kube: KubeClient,
   { names, tls, method }: Pick<RehearsalOptions, "names" | "tls" | "method">,
 ): LoadOptions {
-  const encryption = { provokes: REHEARSED_METHODS[method].fromFileStorage };
+  const encryption = { provokes: REHEARSED_METHODS[method].copiesEntries };
   return { kube, names, tls, encryption, identityRole: IDENTITY_ROLE };
 }
 

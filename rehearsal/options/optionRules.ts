@@ -70,7 +70,7 @@ function conflictProblems({
     problems.push(
       `the rollback mode ${rollbackMode} without a stage that it can roll back: use --rollback verify`,
     );
-  if (rollbackMode === "keep-writes" && !properties.fromFileStorage)
+  if (rollbackMode === "keep-writes" && !properties.copiesEntries)
     problems.push(
       `--way keep-writes with --carry ${method}: this rollback mode works only with --carry migrate; use --way one-node`,
     );
@@ -102,7 +102,7 @@ function conflictProblems({
     problems.push(
       "--tls with --carry reseed: the Job that fills the new store does not support TLS; leave one of the two out",
     );
-  if (cleanup && (!properties.fromFileStorage || context !== undefined)) {
+  if (cleanup && (!properties.copiesEntries || context !== undefined)) {
     problems.push(
       `--cleanup with --carry ${method}${context === undefined ? "" : " and --context"}: --cleanup checks a volume of the throw-away cluster, and works only with --carry migrate; leave --cleanup out`,
     );
@@ -110,7 +110,7 @@ function conflictProblems({
   if (
     flux &&
     (context !== undefined ||
-      !properties.fromFileStorage ||
+      !properties.copiesEntries ||
       rollback !== undefined ||
       !usesDelivery("flux", { delivery }))
   ) {
@@ -144,7 +144,7 @@ function failedCutoverProblems({
 }: RehearsalOptions): string[] {
   const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
     [
-      !REHEARSED_METHODS[method].fromFileStorage,
+      !REHEARSED_METHODS[method].copiesEntries,
       `--carry ${method}`,
       "--undo-on-failure needs --carry migrate",
     ],

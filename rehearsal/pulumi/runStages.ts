@@ -170,7 +170,7 @@ export async function runStages(
     // Merge the Git branch before killing Pulumi. A run that waits for the merge never starts to resume Flux
     // (step resume), and so could not be killed in that step.
     if (name === "land" && reviewed !== undefined) await reviewed(await stack.up());
-    if (killsEach && name === "cutover" && REHEARSED_METHODS[how.method].fromFileStorage) {
+    if (killsEach && name === "cutover" && REHEARSED_METHODS[how.method].copiesEntries) {
       const server = {
         release: (how.names ?? PLATFORM_NAMES).statefulSet,
         autoUnseals: isAutoUnseal(how.seal ?? ONE_KEY),

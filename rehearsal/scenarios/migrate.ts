@@ -98,7 +98,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
 }> {
   const { options, kube, runDir, stack, keyHolders, review, log } = run;
   // The other migration methods have no verified copy, so their comparisons take a deleted item for a lost one.
-  const deletes = REHEARSED_METHODS[options.method].fromFileStorage;
+  const deletes = REHEARSED_METHODS[options.method].copiesEntries;
   if (deletes) {
     const token = await readSourceRootToken(kube);
     await withServer(kube, options, (bao) => prepareServerInUse(baoSession(bao, token)));

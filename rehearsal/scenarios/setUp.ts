@@ -77,7 +77,7 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
   const content = { keys, seed, namespaces };
   const throwAway = options.context === undefined;
   // The other migration methods do not read the files of a file storage, so they cannot mistake the user's for them.
-  const untidy = REHEARSED_METHODS[options.method].fromFileStorage;
+  const untidy = REHEARSED_METHODS[options.method].copiesEntries;
   const outside = await installSource({
     ...content,
     overLimit: variant.storage !== "raft",

@@ -178,7 +178,7 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
     const released = tempFolder("released");
     const input = execFileSync("git", ["archive", "9d4c711", "components/jobs"], { cwd: PROJECT_ROOT });
     execFileSync("tar", ["-x", "-C", released], { input });
-    const scripts = join(released, "components/jobs");
+    const scripts = [join(released, "components/jobs")];
     volume.complete({ ...BACKUP, scripts }, { ...GUARD, scripts });
     const [, verified] = splitAt(failuresDuring({ ...CARRY, scripts }, LAST_WRITES), "promoting");
     onEach(verified, afterTheCarry());

@@ -77,23 +77,23 @@ export function movePathOf(values: {
     values.rollback === undefined
       ? undefined
       : oneOf("rollback", values.rollback, MIGRATION_STAGES.slice(0, -1));
-  const { makesNewKeys, fromFileStorage } = REHEARSED_METHODS[method];
+  const { makesNewKeys, copiesEntries } = REHEARSED_METHODS[method];
   const { cleanup, sops, "at-once": atOnce } = values;
   const storage = values.storage === undefined ? undefined : oneOf("storage", values.storage, ["file"]);
   if (storage !== undefined && !makesNewKeys)
     throw new Error(`--storage ${storage} with --carry ${method}: it is for a reseed; leave it out`);
   if (sops && !makesNewKeys)
     throw new Error(`--sops with --carry ${method}: only a reseed makes new keys; leave one of the two out`);
-  if (!fromFileStorage && cleanup)
+  if (!copiesEntries && cleanup)
     throw new Error(
       `--carry ${method} with --cleanup: only carry migrate keeps a copy to remove; leave one of the two out`,
     );
-  if (!fromFileStorage && rollback !== undefined && storage === undefined)
+  if (!copiesEntries && rollback !== undefined && storage === undefined)
     throw new Error(
       `--carry ${method} with --rollback: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
     );
   const until = values.until === undefined ? undefined : oneOf("until", values.until, LAST_STAGES);
-  if (until !== undefined && (atOnce || cleanup || !fromFileStorage))
+  if (until !== undefined && (atOnce || cleanup || !copiesEntries))
     throw new Error(
       `--until ${until} with --at-once, --cleanup or --carry: leave --until out, or the others`,
     );

@@ -91,7 +91,7 @@ async function claimsOfMove({
   const outcome = await observeOutcome(kube, [seen], { seed, keys }, { ...SOURCE, until }, sourceId);
   const { evidence } = await stack.outputs();
   const claims = outcomeClaims(outcome, seen, noChange, evidence, method, seal);
-  if (!REHEARSED_METHODS[method].fromFileStorage) return claims;
+  if (!REHEARSED_METHODS[method].copiesEntries) return claims;
   return [
     ...claims,
     ...(cleanup ? await cleanupClaims(kube, SOURCE.names) : await fileStorageClaims(kube, SOURCE.names)),

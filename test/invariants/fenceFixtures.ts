@@ -229,7 +229,7 @@ interface Made {
 export function fenceFixtures(step: string, method: Path): FenceFixture[] {
   const all: Record<string, Make> = {
     ...fixtures,
-    ...(!method.fromFileStorage && carryFixtures),
+    ...(!method.copiesEntries && carryFixtures),
     ...further,
   };
   return [
@@ -238,9 +238,9 @@ export function fenceFixtures(step: string, method: Path): FenceFixture[] {
       make: async () => ({ context: obeyed(await make(new StepFixture(step)), method) }),
     })),
     ...(step === "restore" || step === "init" ? EMPTY.map((state) => emptyStore(step, state)) : []),
-    ...(method.fromFileStorage && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
-    ...(method.fromFileStorage && step in BY_ARGO_CD ? [byArgoCd(step)] : []),
-    ...(method.fromFileStorage && ["stop", "carry", "flip"].includes(step) ? [byPodRestart(step)] : []),
+    ...(method.copiesEntries && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
+    ...(method.copiesEntries && step in BY_ARGO_CD ? [byArgoCd(step)] : []),
+    ...(method.copiesEntries && ["stop", "carry", "flip"].includes(step) ? [byPodRestart(step)] : []),
     ...(step === "final-snapshot" ? [copied()] : []),
     ...(step === "follower-2" ? [failing()] : []),
     ...(step === "rollback-one-voter" ? [ledByFollower()] : []),

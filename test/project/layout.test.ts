@@ -19,6 +19,7 @@ const LAYERS = {
     ["cluster"],
     ["local"],
     ["config"],
+    ["sources"],
     ["text"],
   ],
   rehearsal: [

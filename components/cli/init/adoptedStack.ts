@@ -113,10 +113,10 @@ function missingBackups(
   const migration = currentState(history);
   const { phase, completed } = migration;
   const { file, snapshotFile } = files.backup;
-  const isOnFiles =
-    phase.name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].fromFileStorage;
+  const isOnOldStore =
+    phase.name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].copiesEntries;
   return {
-    ...(isOnFiles && !migration.step("backup-file").isDone && { file }),
+    ...(isOnOldStore && !migration.step("backup-file").isDone && { file }),
     ...(!isDone(completed, "verify") && !migration.step("snapshot-drill").isDone && { snapshotFile }),
   };
 }

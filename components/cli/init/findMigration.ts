@@ -82,7 +82,7 @@ function deriveSettings(migration: MigrationState, { raftConfig, tls }: Detected
   const method =
     MIGRATION_METHODS[methodOfSteps(migration) ?? planned.method ?? (raftConfig ? "none" : "migrate")];
   // The Raft config that the cutover has written is newer than the plan of stage backup.
-  const written = method.fromFileStorage ? raftConfig : undefined;
+  const written = method.copiesEntries ? raftConfig : undefined;
   const valuesOf = (name: string): string[] =>
     [...(written ?? "").matchAll(new RegExp(`^[^#/\\n]*\\b${name}"?\\s*[=:]\\s*"?([^"\\s,]+)`, "gm"))].map(
       ([, value = ""]) => value,

@@ -35,6 +35,7 @@ import { isEndOf, currentState } from "../../run/state/deriveState.ts";
 import { awaitedMerge } from "../../gate/status/advice.ts";
 import type { MigrationState } from "../../run/state/migrationState.ts";
 import { recordsOf } from "../../cluster/stepRecords.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** The Kubernetes objects of one kind that the program created, and that still exist. */
 export interface Leftover {
@@ -245,13 +246,13 @@ function dutyTables(status: Status): ReportTable[] {
 }
 
 function differenceTables({ status, config, history, cache = "not-set" }: MigrationData): ReportTable[] {
-  const isAhead = status.servers.some(({ storage }) => storage === "file");
+  const isAhead = status.servers.some(({ storage }) => isSource(storage));
   const isAdded = isAhead && cache === "not-set" && !config.keepCache;
   const affected = recordedMounts(currentState(history)) ?? {};
   const rows = listDifferences(
     affected,
     isAdded ? "added" : cache,
-    migrationMethod(config).fromFileStorage,
+    migrationMethod(config).copiesEntries,
   ).map((one) => [describeMounts(one), one.text]);
   const about = `These are the mounts that the old server had. ${docsPath(DIFFERENCES_PAGE)} has all differences between file storage and Raft.`;
   return rows.length === 0

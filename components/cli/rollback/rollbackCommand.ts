@@ -71,8 +71,8 @@ export function parseRollbackArguments(args: readonly string[]): RollbackArgumen
  * @throws Error that lists the supported modes
  */
 export function refuseUnsupportedMode({ stack, mode }: RollbackArguments, config: MigrationConfig): void {
-  const { fromFileStorage, keepsStore } = migrationMethod(config);
-  if (fromFileStorage || mode === "one-node" || keepsStore === (mode === "keep-writes")) return;
+  const { copiesEntries, keepsStore } = migrationMethod(config);
+  if (copiesEntries || mode === "one-node" || keepsStore === (mode === "keep-writes")) return;
   const alternatives = [
     `To go back to one node on Raft, and keep every write:\n  ${stackCommandLine(rollbackBy("one-node"), stack)}`,
   ];

@@ -102,7 +102,7 @@ async function restore(
     ctx.input.method.keepsStore ||
     needsRaftValues(facts) ||
     wantsRaft(await readRelease(ctx.kube, ctx.input));
-  if (isOverwritten) await convergeRelease(ctx, { storage: isRaft ? "raft" : "file" }, true);
+  if (isOverwritten) await convergeRelease(ctx, { storage: isRaft ? "raft" : "source" }, true);
   // Until the data is on Raft, and in a rollback, the steps decide which servers run.
   if (!needsRaftValues(facts)) return;
   await startServers(ctx, command);
@@ -115,7 +115,7 @@ async function startServers(ctx: StepContext<NextPodFields>, command: CommandCon
   const { namespace, release, method, podTimeoutSeconds } = ctx.input;
   const facts = await until<StatusFacts>("the StatefulSet for Raft", podTimeoutSeconds, async () => {
     const seen = await command.readFacts();
-    const isApplied = valueOr(seen.statefulSet, undefined)?.setsNodeId === true || !method.fromFileStorage;
+    const isApplied = valueOr(seen.statefulSet, undefined)?.setsNodeId === true || !method.copiesEntries;
     return isApplied ? { value: seen } : { seen: "its pod template has no Raft node ID" };
   });
   const voters = knownVoters(facts, command.config);

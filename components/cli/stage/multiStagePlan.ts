@@ -4,6 +4,7 @@ import { LAST_STAGE_IN_ONE_RUN, reaches, STAGES, type Stage } from "../../config
 import { prose } from "../../text/prose.ts";
 import type { StageArguments } from "./stageArguments.ts";
 import { stageMismatchMessage, type Position } from "./stageRun.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** The value of the config key `stage` for each `pulumi up`, in order, or the reason why nothing runs. */
 export type MultiStagePlan = { readonly stages: readonly Stage[] } | { readonly refusal: string };
@@ -41,7 +42,7 @@ function lowestStage(at: Position): Stage {
   if (stateOf("land", at) !== "to do") return configured;
   const lowered = (stage: Stage): Stage => (reaches(configured, stage) ? stage : configured);
   if (stateOf("cutover", at) !== "to do") return lowered(LAST_STAGE_IN_ONE_RUN);
-  if (servers[0]?.storage !== "file") return configured;
+  if (!isSource(servers[0]?.storage)) return configured;
   return lowered(STAGES.find((stage) => stateOf(stage, at) !== "passed") ?? configured);
 }
 

@@ -214,7 +214,7 @@ export function createStageIo(
     canUndoAlone() {
       const config = stackConfig(folder, stack);
       const { carry } = config;
-      if (MIGRATION_METHODS[carry].fromFileStorage) return !deliveryInfo(config).userAppliesValues;
+      if (MIGRATION_METHODS[carry].copiesEntries) return !deliveryInfo(config).userAppliesValues;
       throw new Error(
         `Nothing was done: --undo-on-failure only works if the config key carry is migrate, but it is ${carry}. Run the command without the flag.`,
       );

@@ -15,6 +15,7 @@ import { outageGuard } from "../../run/unwatched.ts";
 import { EXIT } from "../../steps/runStep.ts";
 import type { CommandContext, StepRunner } from "../commandContext.ts";
 import { whyUnread } from "../servers/unsealPlan.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** Returns the config with the rollback that this run asks for. */
 export function withSettings(
@@ -63,7 +64,7 @@ export function stepsThatEndOutage(
   const leavesRaft = isUndo || (givesUpCutover(facts, config) && hasUnsealFailed(facts, diagnosis));
   const { rollback, outage, isStoppedByRun } = migrationIn(facts);
   // A step that began to stop the server may have changed nothing. The server is then only sealed or restarting.
-  const isSwitched = outage?.of === "cutover" && valueOr(facts.renderedStorage, undefined) !== "file";
+  const isSwitched = outage?.of === "cutover" && !isSource(valueOr(facts.renderedStorage, undefined));
   const isStopped = state === "stopped" && (isStoppedByRun || isSwitched);
   const pod = pod0(facts);
   const isStuck = pod?.node === "" || /Err|Image/.test(pod?.waitingFor ?? "");
@@ -74,7 +75,7 @@ export function stepsThatEndOutage(
   const mode = requestedRollbackMode(config);
   const isAllowed =
     mode === undefined
-      ? !rollback.isUnderWay && migrationMethod(config).fromFileStorage
+      ? !rollback.isUnderWay && migrationMethod(config).copiesEntries
       : mode === (rollback.isUnderWay ? rollback.mode : "keep-writes");
   const steps = stepsForConfig(config);
   const ends = mode === undefined ? ["stop", "unseal-0"] : ["rollback-begin", "rollback-unseal"];

@@ -103,8 +103,8 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
 
 function describeAction(stage: Stage, state: ClusterState, config: MigrationConfig): string {
   const { release, replicas, git, backup } = config;
-  const { fromFileStorage, keepsStore, makesNewKeys, fromSnapshotFile } = state.method;
-  const data = fromFileStorage
+  const { copiesEntries, keepsStore, makesNewKeys, fromSnapshotFile } = state.method;
+  const data = copiesEntries
     ? "copies all its data to Raft"
     : makesNewKeys
       ? "starts an EMPTY store with new keys"
@@ -125,7 +125,7 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
     network: "tests Raft's ports, and opens them if a policy blocks them",
     backup: keepsStore
       ? `saves a Raft snapshot as ${clean(config.snapshot?.file ?? "")}, and verifies it`
-      : fromFileStorage
+      : copiesEntries
         ? `copies the file storage on its volume${backup?.file === undefined ? "" : ` and to ${clean(backup.file)}`}, and runs a trial migration on that copy`
         : "saves and checks what the cutover needs",
     cutover: keepsStore

@@ -118,7 +118,7 @@ function onlyReader(failed: readonly Row[], { config, state }: Gate): Decision |
 function noRehearsal(failed: readonly Row[], { config, state }: Gate): Decision | undefined {
   const row = failed.find((one) => one.check.id === REHEARSAL_CHECK);
   if (row === undefined || config.rehearsal.throwAway) return undefined;
-  const hasTrial = state.method.fromFileStorage && !isDataMigrated(state);
+  const hasTrial = state.method.copiesEntries && !isDataMigrated(state);
   const risk = hasTrial
     ? "Without a rehearsal, the migration is tried on a copy of your data, but its other steps first run on your real server."
     : "Without a rehearsal, the remaining steps first run on your real server.";

@@ -11,7 +11,7 @@ import { briefingRow } from "./briefingRow.ts";
 /** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */
 export function valuesRows(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string[] {
   if (!deliveryInfo(config).userAppliesValues) return applicationRow(due, state);
-  const switchesToRaft = due.includes("cutover") && state.method.fromFileStorage;
+  const switchesToRaft = due.includes("cutover") && state.method.copiesEntries;
   const lacksRaft =
     (switchesToRaft && valueOr(state.release, undefined)?.mode !== "raft") ||
     (due.includes("cutover") && getsClusterValues(state));

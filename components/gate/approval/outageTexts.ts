@@ -24,7 +24,7 @@ export function describeVolumeMove({ volumes }: ClusterState): string | undefine
  */
 function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
   const { journal, method, roundTripMs } = state;
-  const store = method.fromFileStorage ? measuredStore(recordsIn(journal)) : undefined;
+  const store = method.copiesEntries ? measuredStore(recordsIn(journal)) : undefined;
   if (store === undefined) return "from when the server stops until the data is on Raft";
   const task = unsealMethodIn(state, config) === "secret" ? "unseal" : "watch";
   const distance = distanceSeconds(roundTripMs, whyMachineIsNeeded(state) === undefined ? task : "run-job");
@@ -33,7 +33,7 @@ function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
 
 /** Names what can add to the outage, and is not part of the estimate. */
 export function uncountedDelays(state: ClusterState): string | undefined {
-  const runsJob = state.method.fromFileStorage && whyMachineIsNeeded(state) !== undefined;
+  const runsJob = state.method.copiesEntries && whyMachineIsNeeded(state) !== undefined;
   const delays = [
     ...[describeVolumeMove(state) ?? []].flat(),
     ...(runsJob ? ["a Job has to start, and the kubelet may change the owner of every file"] : []),
@@ -43,7 +43,7 @@ export function uncountedDelays(state: ClusterState): string | undefined {
 
 /** Returns why this machine has to drive the steps of the outage, or undefined if the server's pod copies the data. */
 export function whyMachineIsNeeded(state: ClusterState): string | undefined {
-  return !state.method.fromFileStorage
+  return !state.method.copiesEntries
     ? "it runs each step of this migration method"
     : state.admission.known
       ? state.admission.value.find(({ use }) => use === "copy")?.words

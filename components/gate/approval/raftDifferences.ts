@@ -34,7 +34,7 @@ export function differencesAhead(
   const cache = valueOr(serverConfig, undefined)?.cache ?? "not-set";
   const writesConfig = !method.startsEmpty || valueOr(release, undefined)?.mode !== "raft";
   const isAdded = cache === "not-set" && writesConfig && !config.keepCache;
-  return known(listDifferences(affected, isAdded ? "added" : cache, method.fromFileStorage));
+  return known(listDifferences(affected, isAdded ? "added" : cache, method.copiesEntries));
 }
 
 export function differenceLines(differences: Observed<readonly Difference[]>, columns = COLUMNS): string[] {

@@ -13,7 +13,7 @@ export const BACKUP_FILE_CHECK = "backup-off-volume";
  */
 export function withDefaultBackup(config: MigrationConfig, state: ClusterState): MigrationConfig {
   const isDeclined = config.waivers.some(({ check }) => check === BACKUP_FILE_CHECK);
-  if (config.backup?.file !== undefined || !state.method.fromFileStorage || isDeclined) return config;
+  if (config.backup?.file !== undefined || !state.method.copiesEntries || isDeclined) return config;
   const uid = valueOr(state.namespace, undefined)?.uid ?? "";
   const file = `openbao-backup.${config.release}-${uid.replace(/\W/g, "").slice(0, 8)}.tar.gz`;
   const saved = migrationIn(state).step("backup-file").result?.observed.file;

@@ -94,7 +94,7 @@ export function selectsRaft({ release, renderedStorage }: ClusterState): boolean
 export function hasValuesAheadOfStop(state: ClusterState): boolean {
   const { phase } = migrationIn(state);
   return (
-    phase.name === "switching" && phase.server === "old" && state.method.fromFileStorage && selectsRaft(state)
+    phase.name === "switching" && phase.server === "old" && state.method.copiesEntries && selectsRaft(state)
   );
 }
 

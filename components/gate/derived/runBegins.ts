@@ -5,7 +5,7 @@ import { hasLanded, isDataMigrated, isDown, migrationHasBegun } from "./progress
 
 /** Returns true until the cutover pauses the release. A migration whose journal is lost is past that, too. */
 export function isBeforeCutover(state: ClusterState): boolean {
-  return !migrationHasBegun(state) && !(state.method.fromFileStorage && isDataMigrated(state));
+  return !migrationHasBegun(state) && !(state.method.copiesEntries && isDataMigrated(state));
 }
 
 /** Returns true if this run would begin the cutover. Until then, the user can change the Helm values as usual. */

@@ -64,7 +64,7 @@ export function describeSeal(state: ClusterState, config: Settings): string[] {
   const seal = sealOf(state);
   const unsealMethod = unsealMethodIn(state, config);
   if (unsealMethod === "itself") {
-    const proof = state.method.fromFileStorage
+    const proof = state.method.copiesEntries
       ? `Stage backup tests this: a copy of the store has to unseal itself twice, in a pod with the same settings as the server's pods (label app=${TRIAL}). `
       : "";
     return [

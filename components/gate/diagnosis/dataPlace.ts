@@ -1,7 +1,7 @@
 // Works out which store has the data. A running server and the journal come first, then what was seen on the volume. Only
 // if the volume could not be searched does the release's history suggest a store.
 import { tagOf } from "../../openbao/imageTag.ts";
-import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { lacksFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
@@ -47,7 +47,7 @@ export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
  * hand before they use this program, so for Raft the journal must show that stage backup has found the file storage.
  */
 export function isSecondStore(facts: StatusFacts, { initialized, storageType }: SealStatus): boolean {
-  if (!initialized || assumedStore(facts) !== "file") return false;
+  if (!initialized || !isFileStorage(assumedStore(facts))) return false;
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   if (storageType === "pebbledb") return isBeside;
@@ -66,7 +66,7 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
     return neverHadFileStorage(facts) ? last : undefined;
   }
   // OpenBao 2.7 crashes on a config for file storage, whether the version is new or the config.
-  if (rendered === "file" && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "")))
+  if (isFileStorage(rendered) && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "")))
     return last;
   // If no server answers, the stack's config alone is not enough, because `init` assumes file storage for every server.
   return wasOnFilesAtBackup(migrationIn(facts)) && (last ?? assumed) === assumed ? assumed : undefined;
@@ -76,7 +76,7 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
 export function neverHadFileStorage({ revisions }: StatusFacts): boolean {
   const all = valueOr(revisions, []);
   const couldUseFiles = all.some(
-    ({ image, storage = "file" }) => storage === "file" && !lacksFileStorage(tagOf(image)),
+    ({ image, storage = "file" }) => isFileStorage(storage) && !lacksFileStorage(tagOf(image)),
   );
   return all[0]?.number === 1 && lacksFileStorage(tagOf(all[0].image)) && !couldUseFiles;
 }

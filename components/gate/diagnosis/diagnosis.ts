@@ -28,6 +28,7 @@ import { splitCluster } from "./splitCluster.ts";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart.ts";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication.ts";
 import { activePod } from "../read/server/readServers.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 export type { Diagnosis };
 
@@ -178,7 +179,7 @@ export function needsKeyBeforeRun(facts: StatusFacts): boolean {
     return outage !== undefined && (isUntouched || migration.rollback.mode === "one-node");
   const { startsEmpty, fromSnapshotFile } = facts.method;
   const isOldRaftStore = startsEmpty && !fromSnapshotFile && !migration.step("stop").hasPassed;
-  return isOldRaftStore || storage === "file";
+  return isOldRaftStore || isSource(storage);
 }
 
 /**

@@ -10,12 +10,13 @@ import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { Finding } from "./finding.ts";
 import { ACTIVE_LABEL } from "../../chart/objects.ts";
 import { isServerExposed } from "../derived/exposedServer.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** Returns true if the server config selects Raft although `pod` runs on file storage. */
 function isAheadOf(facts: StatusFacts, pod: string): boolean {
   const answer = facts.servers[pod];
-  const isOnFiles = answer?.known === true && answer.value.seal.storageType === "file";
-  return isOnFiles && valueOr(facts.renderedStorage, undefined) === "raft";
+  const isOnOldStore = answer?.known === true && isSource(answer.value.seal.storageType);
+  return isOnOldStore && valueOr(facts.renderedStorage, undefined) === "raft";
 }
 
 /**

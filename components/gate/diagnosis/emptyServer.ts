@@ -25,6 +25,7 @@ import {
   lookForStores,
   missedStore,
 } from "./seenStores.ts";
+import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 
 const DO_NOT_INITIALISE = "DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.";
 
@@ -93,15 +94,15 @@ function volumeEvidence(facts: StatusFacts, { root, stores }: VolumeStores): str
     ];
   const current = currentStores(facts);
   const remarks = stores.flatMap((copy) => {
-    const originals = stores.filter(({ type, path }) => type === "file" && copy.copyOf.includes(path));
+    const originals = stores.filter(({ type, path }) => isFileStorage(type) && copy.copyOf.includes(path));
     if (current.includes(copy)) return originals.map((files) => describeCopy(copy, files));
-    if (copy.type === "file") return [];
+    if (isFileStorage(copy.type)) return [];
     const unused = copy.type === "raft" ? "no Helm revision has selected" : "no server has opened";
     const isUnfinished = originals.some(({ isLocked }) => isLocked);
     return `The store in ${clean(copy.path)} is a copy that ${isUnfinished ? "was not finished" : unused}.`;
   });
   const data = missedStore(facts);
-  const isElsewhere = data?.type === "file" && data.path !== root;
+  const isElsewhere = data !== undefined && isFileStorage(data.type) && data.path !== root;
   const whyElsewhere =
     data?.path === posix.join(root, GUIDE_FOLDER)
       ? "OpenBao's guide to PebbleDB moves the files into that folder."

@@ -1,6 +1,6 @@
 // Tells from the release's history which storage served last. That is a presumption, for when the volume cannot be searched.
 import { tagOf } from "../../openbao/imageTag.ts";
-import { hasFileStorage, lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { hasFileStorage, lacksFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { pod0, server0 } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
@@ -26,7 +26,7 @@ export function lastStorage(facts: StatusFacts, assumed: string | undefined): st
   };
   const couldRun = (revision: ServerRevision): boolean => {
     const [storage, version] = [storageOf(revision), tagOf(revision.image)];
-    return storage === "file"
+    return isFileStorage(storage)
       ? !lacksFileStorage(version)
       : storage !== "pebbledb" || !hasFileStorage(version);
   };
@@ -43,5 +43,5 @@ export function lastStorage(facts: StatusFacts, assumed: string | undefined): st
   if (last !== undefined) return storageOf(last);
   // Without a history, only a pod that has a version with file storage suggests anything.
   const isOld = hasFileStorage(tagOf(pod?.image ?? "")) && rendered !== "postgresql";
-  return isOld && (seal !== undefined || rendered === "file") ? assumed : undefined;
+  return isOld && (seal !== undefined || isFileStorage(rendered)) ? assumed : undefined;
 }

@@ -4,7 +4,7 @@ import { clean } from "../../text/text.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
-import { hasFileStorage, lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { hasFileStorage, lacksFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { assumedStore, dataPlaceOf, type DataPlace } from "./dataPlace.ts";
 import { lastStorage } from "./lastStorage.ts";
 import { seenStores } from "./seenStores.ts";
@@ -30,11 +30,11 @@ export function nextStartOf(facts: StatusFacts): NextStart {
   const next = valueOr(facts.nextPod, undefined);
   const version = tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "");
   const mayBeOnFiles =
-    place === undefined ? storage === "file" && mayHaveFiles(facts) : place.type === "file";
+    place === undefined ? isFileStorage(storage) && mayHaveFiles(facts) : isFileStorage(place.type);
   if (mayBeOnFiles && hasLostFileStorage(facts, version)) {
     const update = `an update has installed OpenBao ${lacksFileStorage(version) ? clean(version ?? "") : "2.7 or later"}, which has no file storage any more`;
     const other =
-      storage === undefined || storage === "file"
+      storage === undefined || isFileStorage(storage)
         ? ""
         : `, and a server config for storage "${clean(storage)}"`;
     return { ...broken(facts, place ?? { type: "file", isPresumed: true }, update + other), isUpdate: true };
@@ -42,8 +42,8 @@ export function nextStartOf(facts: StatusFacts): NextStart {
   if (place !== undefined) {
     // Users often hide a database password by leaving the chart's default in the ConfigMap and overriding it with a
     // config file from a Secret.
-    const isDefault = storage === "file" || storage === "pebbledb";
-    const isElsewhere = place.type !== "file" && place.path === undefined;
+    const isDefault = isFileStorage(storage) || storage === "pebbledb";
+    const isElsewhere = !isFileStorage(place.type) && place.path === undefined;
     const mayBeOverridden = isDefault && isElsewhere && next?.hasFurtherConfig === true;
     const why = whyConfigMisses(facts, place);
     if (why !== undefined && !mayBeOverridden) return broken(facts, place, why);
@@ -53,7 +53,7 @@ export function nextStartOf(facts: StatusFacts): NextStart {
     storage !== undefined &&
     storage === (place?.type ?? assumedStore(facts)) &&
     next?.storeVolume !== undefined &&
-    (storage !== "file" || hasFileStorage(version));
+    (!isFileStorage(storage) || hasFileStorage(version));
   return { opensStore: isKnown ? true : undefined };
 }
 
@@ -71,7 +71,7 @@ function broken(facts: StatusFacts, { type, path, isPresumed }: DataPlace, why: 
 }
 
 function mayHaveFiles(facts: StatusFacts): boolean {
-  return seenStores(facts) === undefined && lastStorage(facts, "file") === "file";
+  return seenStores(facts) === undefined && isFileStorage(lastStorage(facts, "file"));
 }
 
 /** Returns a clause if the server config selects another storage type or folder than the one that has the data. */
@@ -116,6 +116,6 @@ function runsOnFiles({ statefulSet, pods, servers }: StatusFacts): boolean {
   const image = valueOr(statefulSet, undefined)?.image;
   return valueOr(pods, []).some((pod) => {
     const answer = servers[pod.name];
-    return pod.image === image && answer?.known === true && answer.value.seal.storageType === "file";
+    return pod.image === image && answer?.known === true && isFileStorage(answer.value.seal.storageType);
   });
 }

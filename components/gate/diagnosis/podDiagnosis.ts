@@ -22,6 +22,7 @@ import { silentServer } from "./silentServer.ts";
 import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { waitsToJoin } from "../derived/raftStores.ts";
 import { activePod } from "../read/server/readServers.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
@@ -126,7 +127,7 @@ function missingPod(facts: StatusFacts, config: MigrationConfig, name: string): 
 
 function scaleUp(facts: StatusFacts, { release, replicas }: MigrationConfig): RemedyPart[] {
   const storage = valueOr(facts.renderedStorage, undefined);
-  const count = storage === "file" || storage === "pebbledb" ? 1 : hasLanded(facts) ? replicas : undefined;
+  const count = isSource(storage) || storage === "pebbledb" ? 1 : hasLanded(facts) ? replicas : undefined;
   return (nextStartOf(facts).opensStore === true || mayStartEmpty(facts)) && count !== undefined
     ? [
         "If nobody needs it stopped, start it:",

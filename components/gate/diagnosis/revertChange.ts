@@ -5,7 +5,7 @@ import { isAtLeast, versionNumbers } from "../../text/version.ts";
 import { helm, own, rollback } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
-import { hasFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { hasFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { valueOr } from "../read/observed.ts";
 import type { ServerRevision } from "../read/server/readRevisions.ts";
@@ -45,7 +45,7 @@ export function revertChange(
 ): RemedyPart[] {
   const next = facts && nextStartOf(facts);
   const isUpdate = next?.opensStore === false && next.isUpdate;
-  const mayBeConverted = next?.opensStore === false && next.store === "file" && next.isPresumed === true;
+  const mayBeConverted = next?.opensStore === false && isFileStorage(next.store) && next.isPresumed === true;
   return [
     ...(mayBeConverted && valueOr(facts!.renderedStorage, undefined) !== "raft" ? [UNLESS_CONVERTED] : []),
     ...(facts === undefined
@@ -64,7 +64,7 @@ function undoOwnApply(facts: StatusFacts, config: MigrationConfig): RemedyPart[]
   const migration = migrationIn(facts);
   const next = nextStartOf(facts);
   const isOffRaft = valueOr(facts.renderedStorage, "raft") !== "raft";
-  if (next.opensStore !== false || next.store !== "file" || !isOffRaft) return undefined;
+  if (next.opensStore !== false || !isFileStorage(next.store) || !isOffRaft) return undefined;
   const restores = "gives the server the config and the image that it ran with";
   if (migration.rollback.isUnderWay && migration.step("rollback-swap").isDone)
     return [`Run the rollback again, which ${restores}:`, rollback(migration.rollback.mode)];
@@ -78,7 +78,7 @@ function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean)
   const next = nextStartOf(facts);
   const broken = next.opensStore === false ? next : undefined;
   const { upgradedRelease, userAppliesValues } = deliveryOf(config);
-  const rendersRaft = broken?.store === "file" && valueOr(facts.renderedStorage, undefined) === "raft";
+  const rendersRaft = isFileStorage(broken?.store) && valueOr(facts.renderedStorage, undefined) === "raft";
   // From the pause on, the values for Raft are this program's own, unless the user applies them.
   const mayBeShared = userAppliesValues || migrationIn(facts).phase.name === "preparing";
   if (!(rendersRaft || selectsRaft) || !mayBeShared)
@@ -118,9 +118,9 @@ function revertTo(facts: StatusFacts, config: MigrationConfig, broken: BrokenSta
   const target = lastWorking(facts, store);
   const byHelm = helmRollback(config, target);
   if (byHelm !== undefined) return byHelm;
-  if (isTooOld || (path !== undefined && store !== "file")) return selectStore(facts, config, broken);
+  if (isTooOld || (path !== undefined && !isFileStorage(store))) return selectStore(facts, config, broken);
   // A version range brings the chart's new default config without any change that could be reverted.
-  const hasNewDefault = store === "file" && valueOr(facts.renderedStorage, undefined) === "pebbledb";
+  const hasNewDefault = isFileStorage(store) && valueOr(facts.renderedStorage, undefined) === "pebbledb";
   if (deliveryOf(config).upgradedRelease === undefined)
     return isUpdate || hasNewDefault ? [pinVersions(facts, config, target)] : revertLast(config);
   if (!hasReadHistory(facts)) return revertLast(config);
@@ -143,7 +143,7 @@ function lastWorking(facts: StatusFacts, store: string): ServerRevision | undefi
   });
   const oldest = oldestVersionFor(facts, store);
   const revisions = revisionsOn(facts, store).filter(({ image }) => !isTagOlder(image, oldest));
-  const fitting = revisions.filter(({ image }) => store !== "file" || hasFileStorage(tagOf(image)));
+  const fitting = revisions.filter(({ image }) => !isFileStorage(store) || hasFileStorage(tagOf(image)));
   const same = fitting.findLast(({ image }) => image === serving?.image);
   const newest = fitting.at(-1);
   if (same !== undefined || newest === undefined) return same;
@@ -159,7 +159,7 @@ function pinVersions(
   config: MigrationConfig,
   target: ServerRevision | undefined,
 ): string {
-  const isOnFiles = valueOr(facts.renderedStorage, undefined) === "file";
+  const isOnFiles = isFileStorage(valueOr(facts.renderedStorage, undefined));
   const storage = isOnFiles ? "" : ' If your values have a server config, it needs storage "file" again.';
   // A revision of the StatefulSet does not show the config, so one with the old image may already have the new chart.
   const hasOldChart = ({ chart }: ServerRevision): boolean =>

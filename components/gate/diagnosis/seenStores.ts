@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { docsPath, kubectl, type Command } from "../../config/commands.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
-import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { lacksFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 import { storageName } from "../../sources/sourceKinds.ts";
 import type { SeenStore } from "../../server/volumeStores.ts";
 import { clean } from "../../text/text.ts";
@@ -20,7 +20,7 @@ export function seenStores({ volumeStores }: StatusFacts): readonly SeenStore[] 
 }
 
 export function describeStore({ type, path }: Pick<SeenStore, "type" | "path">): string {
-  return `the ${type === "file" ? "file storage" : `${storageName(type)} store`} in ${clean(path)}`;
+  return `the ${isFileStorage(type) ? "file storage" : `${storageName(type)} store`} in ${clean(path)}`;
 }
 
 /** Returns the command with which users look for stores themselves. */
@@ -38,9 +38,9 @@ export function lookForStores({ nextPod }: StatusFacts, pod: string): [string, C
  */
 export function currentStores(facts: StatusFacts): SeenStore[] {
   const stores = seenStores(facts) ?? [];
-  const staysOnFiles = valueOr(facts.renderedStorage, undefined) === "file";
+  const staysOnFiles = isFileStorage(valueOr(facts.renderedStorage, undefined));
   const outdated = stores.flatMap((copy) => {
-    const originals = stores.filter(({ type, path }) => type === "file" && copy.copyOf.includes(path));
+    const originals = stores.filter(({ type, path }) => isFileStorage(type) && copy.copyOf.includes(path));
     const isNewer = ({ path }: SeenStore): boolean => copy.newerFiles.includes(path);
     const raft = copy.type === "raft" ? raftInHistory(facts) : "possibly";
     const isUnused = originals.some(
@@ -60,7 +60,7 @@ function raftInHistory(facts: StatusFacts): "possibly" | "not-lately" | "never" 
   if (all.length === 0 || isOverridden || storages.some((one = "raft") => one === "raft")) return "possibly";
   // A release that was installed again on a kept volume has a history that begins after the files were in use.
   const hasServedFiles = all.some(
-    ({ storage, image }) => storage === "file" && !lacksFileStorage(tagOf(image)),
+    ({ storage, image }) => isFileStorage(storage) && !lacksFileStorage(tagOf(image)),
   );
   return hasServedFiles && all.every(({ number }, at) => number === at + 1) ? "never" : "not-lately";
 }
@@ -80,7 +80,7 @@ export function describeCopy(copy: SeenStore, files: SeenStore): string {
 export function missedStore(facts: StatusFacts): SeenStore | undefined {
   const stores = currentStores(facts);
   if (stores.length === 1) return stores[0];
-  const areAllFiles = stores.every(({ type }) => type === "file");
+  const areAllFiles = stores.every(({ type }) => isFileStorage(type));
   return (
     stores.find((one) => isConfigured(facts, one)) ?? (areAllFiles ? usualOne(facts, stores) : undefined)
   );
@@ -120,7 +120,7 @@ export function originOf(facts: StatusFacts, storageType: string): Origin {
   if (stores.length === ofType.length && ofType.length <= 1) return { kind: "only-store" };
   const running = ofType.length === 1 ? ofType[0] : ofType.find((one) => isConfigured(facts, one));
   const filesIn = (paths: readonly string[] = []) =>
-    stores.filter(({ type, path }) => type === "file" && paths.includes(path));
+    stores.filter(({ type, path }) => isFileStorage(type) && paths.includes(path));
   const [newer] = filesIn(running?.newerFiles);
   const original = newer ?? filesIn(running?.copyOf)[0];
   if (running !== undefined && original !== undefined) {

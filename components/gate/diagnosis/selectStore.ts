@@ -13,6 +13,7 @@ import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { BrokenStart } from "./nextStart.ts";
 import { GUIDE_FOLDER, seenStores } from "./seenStores.ts";
 import { oldestVersionFor, revisionsOn, servingVersion } from "./storeVersion.ts";
+import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 
 /** Returns the changes of the Helm values with which the next pod opens the store. */
 export function selectStore(facts: StatusFacts, config: MigrationConfig, broken: BrokenStart): RemedyPart[] {
@@ -56,8 +57,8 @@ export function moveFilesBack(
   broken: BrokenStart,
 ): RemedyPart[] | undefined {
   const folder = valueOr(facts.nextPod, undefined)?.storeFolder;
-  const isOnFiles = valueOr(facts.renderedStorage, undefined) === "file" && !broken.isUpdate;
-  if (folder === undefined || !isOnFiles || broken.store !== "file") return undefined;
+  const isOnFiles = isFileStorage(valueOr(facts.renderedStorage, undefined)) && !broken.isUpdate;
+  if (folder === undefined || !isOnFiles || !isFileStorage(broken.store)) return undefined;
   const from = posix.join(folder, GUIDE_FOLDER);
   if (broken.path !== from) return undefined;
   const inPod = (...command: string[]) => kubectl(["exec", pod, "--", ...command]);

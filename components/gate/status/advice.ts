@@ -275,7 +275,7 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
       ? advice("To roll back to one Raft node and keep every write:", "one-node")
       : { text: `A rollback is only possible by hand: see ${docsPath("rollback.md")}.`, commands: [] };
   }
-  if (facts.method.fromFileStorage)
+  if (facts.method.copiesEntries)
     return advice("To roll back to file storage and keep every write:", "keep-writes");
   // Once step flip has switched the Helm values to Raft, key holders or a hook can unseal the server without
   // any step noticing, so clients may already have written to Raft.

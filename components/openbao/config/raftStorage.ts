@@ -2,7 +2,7 @@
 import { field, type ConfigBlock, type ServerConfig } from "./configBlocks.ts";
 import { hasStorage } from "./mergedConfig.ts";
 import { joinHosts, joinTargets, leadsToFirst, storageTuning, type RaftConfigOptions } from "./retryJoin.ts";
-import { fileStorageBlock, serverConfigError, storageBlock } from "./serverConfig.ts";
+import { sourceBlock, serverConfigError, storageBlock } from "./serverConfig.ts";
 
 /** The chart replaces this word with the name of the pod. */
 const POD_NAME = "HOSTNAME";
@@ -24,7 +24,7 @@ export function storageChange(config: ServerConfig, options: RaftConfigOptions):
   if (options.keepsStore !== true)
     return {
       joins: joinTargets(config, options),
-      block: fileStorageBlock(config),
+      block: sourceBlock(config),
       settings: storageTuning(options),
     };
   if (!hasEditableStorage(config)) return undefined;

@@ -2,6 +2,7 @@ import { configBlocks, field, isMap, topLevel, type ConfigBlock, type ServerConf
 import { Templated } from "./hclLiteral.ts";
 import { ServerConfigError } from "./hclTokens.ts";
 import { docsPath } from "../../config/commands.ts";
+import { sourceKind, SOURCE_KINDS } from "../../sources/sourceKinds.ts";
 
 /** OpenBao's default http_read_timeout (command/server.go). */
 const DEFAULT_SECONDS = 30;
@@ -36,9 +37,6 @@ export interface AuditDevice {
   readonly path: string;
   readonly file_path?: string;
 }
-
-/** Keys of a file storage block that have the same meaning for Raft. */
-const STORAGE_KEYS: readonly string[] = ["path", "redirect_addr", "advertise_addr", "cluster_addr"];
 
 /**
  * Returns the type and path of the config's storage.
@@ -80,15 +78,16 @@ export function storageBlock(config: ServerConfig): ConfigBlock {
 }
 
 /**
- * Returns the file storage block, after checking that it can become a Raft block with the same settings.
+ * Returns the source's storage block, after checking that it can become a Raft block with the same settings.
  * @throws ServerConfigError if the block cannot be converted
  */
-export function fileStorageBlock(config: ServerConfig): ConfigBlock {
+export function sourceBlock(config: ServerConfig): ConfigBlock {
   const block = storageBlock(config);
   const { labels, fields, where, body } = block;
-  if (labels[0]!.toLowerCase() !== "file") {
+  const kind = sourceKind(labels[0]!.toLowerCase());
+  if (kind === undefined) {
     throw serverConfigError(
-      `the storage (${where}) is of type ${JSON.stringify(labels[0])}, and only "file" can be turned into Raft`,
+      `the storage (${where}) is of type ${JSON.stringify(labels[0])}, and only ${SOURCE_KINDS.map(({ type }) => `"${type}"`).join(" and ")} can be turned into Raft`,
       `For a server that is on Raft already, choose another openbao-migration:carry (${docsPath("data-paths.md")})`,
     );
   }
@@ -99,17 +98,17 @@ export function fileStorageBlock(config: ServerConfig): ConfigBlock {
     );
   }
   const unknown = Object.keys(fields).find(
-    (key) => !STORAGE_KEYS.includes(key) || Array.isArray(fields[key]),
+    (key) => !kind.configKeys.includes(key) || Array.isArray(fields[key]),
   );
   if (unknown !== undefined) {
     throw serverConfigError(
-      `the storage block (${where}) has "${unknown}", but only ${STORAGE_KEYS.join(", ")} can be converted to Raft, and each may appear only once`,
+      `the storage block (${where}) has "${unknown}", but only ${kind.configKeys.join(", ")} can be converted to Raft, and each may appear only once`,
       "Remove it, or correct its name",
     );
   }
   const { path } = fields;
   if (typeof path !== "string" && !(path instanceof Templated))
-    throw serverConfigError(`the storage block (${where}) has no path`, "Add the path of the file storage");
+    throw serverConfigError(`the storage block (${where}) has no path`, `Add the path of the ${kind.name}`);
   return block;
 }
 

@@ -157,7 +157,7 @@ async function newPin(ctx: StepContext): Promise<Pin> {
   const found = await serverApplication(ctx.kube, ctx.input);
   const application = await compareWithGit(ctx, found.application);
   const { values } = await readRelease(ctx.kube, ctx.input);
-  if (ctx.input.method.fromFileStorage && wantsRaft({ values }))
+  if (ctx.input.method.copiesEntries && wantsRaft({ values }))
     throw new Refused(
       `${describeApplication(application)} has synced Helm values for Raft before the cutover, so a rollback would have no revision to return to. The server keeps running, but must not be restarted`,
       "F108",

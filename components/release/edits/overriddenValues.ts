@@ -17,6 +17,7 @@ import { dependencyWith } from "../record/manifestParts.ts";
 import { effectiveValues, wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release.ts";
 import { CONFIG_KEY, configMapName, NODE_ID } from "../../chart/objects.ts";
 import { valueIn, VALUES } from "../../chart/values.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** A field that the migration's values change. */
 interface NeededField {
@@ -110,7 +111,7 @@ function neededFields(
       object: find("ConfigMap", configMapName(release)),
       path: ["data", CONFIG_KEY],
       describeWrong: (value) =>
-        storageTypeIn(String(value)) === "file"
+        isSource(storageTypeIn(String(value)))
           ? `ConfigMap ${configMapName(release)} a server config with file storage, expected Raft`
           : undefined,
     },

@@ -67,7 +67,7 @@ export const externalDelivery: Delivery = {
 
   pause(ctx, release) {
     // The values for Raft may have been merged since this run began. A rollback still needs its record.
-    const before = ctx.input.method.fromFileStorage ? { ...release, values: STANDALONE_VALUES } : release;
+    const before = ctx.input.method.copiesEntries ? { ...release, values: STANDALONE_VALUES } : release;
     return writePauseSecret(ctx, {
       [PAUSED_ANNOTATION]: ctx.lease.holder,
       ...valuesRecord(before, ctx.input.method),

@@ -16,6 +16,7 @@ import { formerServers, type FormerServer } from "./formerServers.ts";
 import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags.ts";
 import { readLiveServer } from "./liveServer.ts";
 import { pinsOf, type Pins } from "./pins.ts";
+import { classifyStorage } from "../../sources/sourceKinds.ts";
 
 export interface FileStoragePlan {
   /** Names the chart that the next apply uses, for a message. */
@@ -57,7 +58,7 @@ export async function planFileStorage(
   const needsConfig =
     config === undefined
       ? isRemoved || !hasGoodDefault(VALUES.standaloneConfig)
-      : !["file", "raft", undefined].includes(storageTypeIn(config));
+      : classifyStorage(storageTypeIn(config) ?? "raft") === "foreign";
   const needsTag = tag === undefined ? !hasGoodDefault(VALUES.imageTag) : isAfterFileStorage(tag);
   const knownTags = [live.tag, serverTag(pod0), ...former.map((one) => one.tag)];
   return {

@@ -19,6 +19,7 @@ import { serverAtPause } from "./fileServerRecord.ts";
 import { isAfterFileStorage, serverTag } from "./imageTags.ts";
 import { leftToChart } from "./pins.ts";
 import { suppliedServer } from "./suppliedServer.ts";
+import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 
 export interface FormerServer {
   /** The Helm value from which the chart renders the server's config. */
@@ -74,7 +75,7 @@ function serverIn(name: ReleaseName, recorded: HelmRecord): FormerServer[] {
     (one) => one.kind === "ConfigMap" && nameOf(one) === configMapName(name.release),
   );
   const tag = serverTag(objects.find((one) => one.kind === "StatefulSet" && nameOf(one) === name.release));
-  if (configMap === undefined || renderedStorage(configMap) !== "file" || isAfterFileStorage(tag)) return [];
+  if (configMap === undefined || !isFileStorage(renderedStorage(configMap)) || isAfterFileStorage(tag)) return [];
   const chart = {
     name: textAt(recorded.chart, "metadata", "name") ?? "",
     version: textAt(recorded.chart, "metadata", "version") ?? "",

@@ -42,7 +42,7 @@ async function lostLayer(ctx: StepContext, migration: StepRecords): Promise<Helm
   const { kube, input } = ctx;
   const release = await readRelease(kube, input);
   const isDerived = derivesValues(input.method, migration);
-  if (!input.method.fromFileStorage && !isDerived && wantsRaft(release)) return {};
+  if (!input.method.copiesEntries && !isDerived && wantsRaft(release)) return {};
   const configs = await raftConfigsInHistory(ctx, release);
   // A single Raft node may have had a Raft config of its own.
   const former = isDerived ? originalValues(release)?.[VALUES.raftConfig] : undefined;

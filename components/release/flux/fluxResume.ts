@@ -52,6 +52,7 @@ import {
   showPins,
 } from "../fileStorage/pins.ts";
 import { addPins, removePins } from "./fluxPins.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /**
  * Resumes the HelmRelease and the Kustomization or ResourceSet that applies it. That owner is resumed first, while
@@ -242,7 +243,7 @@ async function ownedDifferences(
  */
 async function keepFileStorage(ctx: StepContext, before: HelmRelease): Promise<void> {
   const { kube, input } = ctx;
-  if (isLanding(ctx) || (await readLiveServer(kube, input)).storage !== "file") return;
+  if (isLanding(ctx) || !isSource((await readLiveServer(kube, input)).storage)) return;
   const release = await readRelease(kube, input);
   const { chart, pins } = await planFileStorage(kube, input, release);
   if (!hasPins(pins)) return;

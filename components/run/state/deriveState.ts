@@ -17,6 +17,7 @@ import { rollbackProgress } from "./rollbackProgress.ts";
 import { lineOf } from "../../cluster/stepIds.ts";
 import { planSteps } from "../plan.ts";
 import type { EveryStep } from "../../cluster/stepFacts.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 type Store = { readonly storageType: string; readonly initialized: boolean };
 
@@ -173,7 +174,7 @@ function oldStoreOf(records: StepRecords): OldStore {
   return {
     ...(stopped !== undefined && { lastWrittenAt: stopped.time }),
     isReplaced: records.step(["set-aside", "restore", "init"]).hasStarted,
-    ...((from === "file" || from === "raft") && { setAsideFrom: from }),
+    ...((isSource(from) || from === "raft") && { setAsideFrom: from }),
     isDeleted: records.step("cleanup-file-data").hasStarted,
   };
 }
@@ -205,8 +206,8 @@ function hasDataOnRaft(
 ): boolean {
   const done = (step: string): boolean => entries.some(isEntryOf(step, "done"));
   if (stores.some((store) => isMigrated(method, store, recordsOf(entries)))) return true;
-  const isOnFiles = stores.some(({ storageType, initialized }) => storageType === "file" && initialized);
-  if (isOnFiles || entries.some(isEntryOf("rollback-swap", "done", "found"))) return false;
+  const isOnOldStore = stores.some(({ storageType, initialized }) => isSource(storageType) && initialized);
+  if (isOnOldStore || entries.some(isEntryOf("rollback-swap", "done", "found"))) return false;
   if (isSwitched) return true;
   if (method.movedBy !== undefined) return done(method.movedBy);
   // Only the Helm values for Raft give the pod a node id.
@@ -232,7 +233,7 @@ function openOutage(
   { stores = [] }: ClusterFacts,
 ): MigrationState["outage"] {
   const open = entries.slice(entries.findLastIndex(isEntryOf(UNSEAL_STEPS, "done", "found")) + 1);
-  const isOldServerKept = stores.some(({ storageType }) => storageType === "file") && !copiesInPod(open);
+  const isOldServerKept = stores.some(({ storageType }) => isSource(storageType)) && !copiesInPod(open);
   const stops = open.filter(isEntryOf(STOP_STEPS, "act", "done")).filter((stop) => {
     const later = open.slice(open.indexOf(stop) + 1);
     // Step stop may refuse after its Helm values have replaced the pod, so the journal alone does not decide.

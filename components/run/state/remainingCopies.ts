@@ -8,6 +8,7 @@ import type { MigrationConfig } from "../../config/configSchema.ts";
 import { hasRun } from "../setAside.ts";
 import { currentState } from "./deriveState.ts";
 import { recordsOf } from "../../cluster/stepRecords.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 const FOLDER = ".openbao-raft-migration";
 const PAGE = "rollback.md#copies-that-stay-behind";
@@ -130,7 +131,7 @@ function onFirstVolume(
   const oldStore = migration.step("set-aside").outcome?.time;
   const copies: Left[] = [
     // Until stage land, the old store of a restore or a reseed is the way back.
-    [migration.oldStore.setAsideFrom === "file" ? "old-files" : "old-raft", landedAt && oldStore],
+    [isSource(migration.oldStore.setAsideFrom) ? "old-files" : "old-raft", landedAt && oldStore],
     ["rolled-back", last((entry) => isSwap(entry) && entry.observed.moved !== 0)],
     ["superseded", last(({ observed }) => at(observed, "superseded") === true)],
     [

@@ -16,6 +16,7 @@ import { combine, summarize, type Findings } from "./findings.ts";
 import { runStartTests } from "./startTest.ts";
 import { nodeIdPatch } from "../../chart/raftRendering.ts";
 import type { NextPodFields } from "../../run/stepInput.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /**
  * Proves the next pod of each of these servers, which are replaced one at a time. A server that is sealed or down is
@@ -42,7 +43,7 @@ export async function proveSoleSuccessor(
   const first = `${ctx.input.release}-0`;
   const [set, storage] = await Promise.all([readStatefulSet(ctx), openStorageOf(ctx, first)]);
   if (storage === undefined && (set.spec?.replicas ?? 0) <= 1) return;
-  if (storage !== "file" && (await currentLeader(ctx)) === undefined) return;
+  if (!isSource(storage) && (await currentLeader(ctx)) === undefined) return;
   const next = purpose === "rollback" ? merged(record(set), nodeIdPatch(set, false)) : set;
   await prove(ctx, next, [first], podNames(set));
 }

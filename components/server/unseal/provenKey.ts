@@ -125,9 +125,9 @@ function decodeEntries(text: string): SealedEntries {
 }
 
 async function proofEntry(ctx: StepContext) {
-  const { fromFileStorage, keyProvedBy } = ctx.input.method;
+  const { copiesEntries, keyProvedBy } = ctx.input.method;
   // The key-proof entry applies to file storage only.
-  if (fromFileStorage) return newestProof(await readState(ctx));
+  if (copiesEntries) return newestProof(await readState(ctx));
   for (const step of keyProvedBy) {
     const done = await (step === "snapshot" ? recordedSnapshot(ctx) : resultOf(ctx, step));
     if (done !== undefined) return done;
@@ -164,7 +164,7 @@ export async function hasOtherKey(ctx: StepContext): Promise<boolean> {
  * @throws Refused if the key is wrong (F24)
  */
 export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
-  if (ctx.input.unseal !== "secret" || !ctx.input.method.fromFileStorage) return;
+  if (ctx.input.unseal !== "secret" || !ctx.input.method.copiesEntries) return;
   const migration = await readState(ctx);
   if (newestProof(migration)?.observed.opener !== "people") return;
   // Without a leader there is an outage, which a Job would prolong. The sealed server rejects a wrong key itself.

@@ -1,4 +1,24 @@
 import { isAtLeast, versionNumbers } from "../../text/version.ts";
+import type { SourceKind } from "../sourceKind.ts";
+
+export const FILE_STORAGE: SourceKind = {
+  type: "file",
+  name: "file storage",
+  folder: "fileStorage",
+  oldest: "2.4",
+  newest: "2.6",
+  configKeys: ["path", "redirect_addr", "advertise_addr", "cluster_addr"],
+  // fileCopy.sh requires the same.
+  roomFactor: 2.5,
+};
+
+/**
+ * Returns true for this storage in particular, as in a question about the versions that have it. To ask whether a server is
+ * still on the old store, use `isSource`.
+ */
+export function isFileStorage(storageType: string | undefined): boolean {
+  return storageType === FILE_STORAGE.type;
+}
 
 /** True for OpenBao 2.7 and later, which have removed file storage. False if the text names no version. */
 export function lacksFileStorage(version = ""): boolean {

@@ -29,6 +29,7 @@ import {
 import { fileCopyJob } from "../../jobs/stepJobs.ts";
 import { labelAheadOfValues } from "../../server/activeLabel.ts";
 import { resultOf } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -59,7 +60,7 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
     const done = await resultOf(ctx, "file-copy");
     if (done !== undefined) return { state: "done", observed: done.observed };
     if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
-    if (current.status0?.storageType !== "file") {
+    if (!isSource(current.status0?.storageType)) {
       return {
         state: "refuse",
         hazard: "H2",

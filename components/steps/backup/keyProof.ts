@@ -23,6 +23,7 @@ import type { IssuerFiles, OnNode, ProvenKey, TestedStore } from "../../cluster/
 import { keyPlace, addRightKey } from "../../openbao/keys/keySource.ts";
 import { factsWhileDown } from "../../server/stoppedServer.ts";
 import { resultOf } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 interface KeyProofFacts extends IssuerFiles, OnNode, ProvenKey, TestedStore {
   largest: number;
@@ -45,14 +46,14 @@ export const keyProof: Step<"key-proof", [], Facts<"key-proof">> = {
   async observe(ctx): Promise<Observation<"key-proof">> {
     const current = await readServerState(ctx);
     if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
-    const canTest = current.status0?.storageType === "file" && current.statefulSet.spec?.replicas !== 0;
+    const canTest = isSource(current.status0?.storageType) && current.statefulSet.spec?.replicas !== 0;
     const before = canTest ? undefined : await factsWhileDown(ctx, ctx.input.step, current);
     if (before !== undefined) return { state: "done", observed: before };
     const [ownEntry, isKeyProven] = await Promise.all([resultOf(ctx, ctx.input.step), hasProvenKey(ctx)]);
     if (ownEntry !== undefined && isKeyProven === true) {
       return { state: "done", observed: { note: "this key was proven on this store" } };
     }
-    if (current.status0?.storageType !== "file") {
+    if (!isSource(current.status0?.storageType)) {
       return {
         state: "refuse",
         hazard: "H2",

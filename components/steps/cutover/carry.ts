@@ -32,6 +32,7 @@ import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigra
 import { kubectl, rollback } from "../../config/commands.ts";
 import { stopServer } from "../../server/podControl.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -74,8 +75,8 @@ export const carry: Step<"carry", typeof READS, Facts<"carry">> = {
     if (current.isMigrated)
       return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
     if (isStarted(current)) {
-      const runsOnFileStorage = current.status0?.storageType === "file";
-      if (!runsOnFileStorage && current.valuesSelectRaft && carried !== undefined) {
+      const runsOnOldStore = isSource(current.status0?.storageType);
+      if (!runsOnOldStore && current.valuesSelectRaft && carried !== undefined) {
         return { state: "done", observed: { note: "carried; the pod on Raft is starting" } };
       }
       if (isBlockedByGuard(ctx, current)) return { state: "todo", observed: { keptDown: true } };
@@ -117,7 +118,7 @@ export const carry: Step<"carry", typeof READS, Facts<"carry">> = {
 };
 
 function hasCopyToWatch(current: ServerState): boolean {
-  if (current.status0?.storageType === "file") return false;
+  if (isSource(current.status0?.storageType)) return false;
   const state = copyStateOf(current.pod0);
   return current.isMigrated ? state === "done" : isRestartingWithCopy(current);
 }

@@ -24,7 +24,7 @@ export const fenceFileStorage: Step<"fence-file-storage", [], Facts<"fence-file-
     const done = await resultOf(ctx, "fence-file-storage");
     if (done !== undefined) return { state: "done", observed: done.observed };
     const { setAsideFrom } = (await readState(ctx)).oldStore;
-    if (!ctx.input.method.fromFileStorage && setAsideFrom === "raft")
+    if (!ctx.input.method.copiesEntries && setAsideFrom === "raft")
       return { state: "done", observed: { note: "the source had no file storage" } };
     const { isMigrated, pod0 } = await readServerState(ctx);
     if (isMigrated) return { state: "todo", observed: { node: pod0?.spec?.nodeName } };

@@ -59,8 +59,8 @@ export const flip: Step<"flip", typeof READS> = {
     }
     // A migration from file storage does not rely on the journal here: `act` reruns the Job that copies the
     // data to Raft, and that Job inspects the volume.
-    const { fromFileStorage, readyBy } = ctx.input.method;
-    if (!fromFileStorage && !current.isMigrated && (await resultOf(ctx, readyBy)) === undefined) {
+    const { copiesEntries, readyBy } = ctx.input.method;
+    if (!copiesEntries && !current.isMigrated && (await resultOf(ctx, readyBy)) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -110,7 +110,7 @@ function hasCopiedInPod({ statefulSet: { spec } }: ServerState): boolean {
  * or the journal has no record of the step that makes the copy (carry), so the copy may not exist (F5, F40).
  */
 async function needsNewVerification(ctx: StepContext, current: ServerState): Promise<boolean> {
-  if (!ctx.input.method.fromFileStorage || current.isMigrated) return false;
+  if (!ctx.input.method.copiesEntries || current.isMigrated) return false;
   if ((await resultOf(ctx, "carry")) === undefined) return true;
   return !(await rendersRaft(ctx)) && (await mayHaveServed(ctx, current));
 }
@@ -122,7 +122,7 @@ async function needsNewVerification(ctx: StepContext, current: ServerState): Pro
  */
 async function onlyNeedsScaling(ctx: StepContext, { release, statefulSet }: ServerState): Promise<boolean> {
   if (!(await rendersRaft(ctx))) return false;
-  if (!ctx.input.method.fromFileStorage) return true;
+  if (!ctx.input.method.copiesEntries) return true;
   return (
     (statefulSet.spec?.replicas ?? 0) === 0 &&
     (release.lastApply.hasAppliedObjects || hasNodeId(statefulSet.spec?.template))

@@ -11,7 +11,7 @@ import { clean } from "../../text/text.ts";
  */
 export async function refuseUnknownStrategy(ctx: StepContext): Promise<void> {
   const statefulSet = await readStatefulSet(ctx);
-  if (!ctx.input.method.fromFileStorage || hasKnownStrategy(statefulSet)) return;
+  if (!ctx.input.method.copiesEntries || hasKnownStrategy(statefulSet)) return;
   throw new Refused(
     `the StatefulSet has updateStrategy ${clean(updateStrategyOf(statefulSet))}, and this program does not know whether the Helm values for Raft would restart the server. The server keeps running`,
     "F91",

@@ -50,7 +50,7 @@ export const pause: Step<"pause", typeof READS> = {
     // inventories) were removed when it was made permanent, so the run could never reach the step that
     // resumes the release.
     if (
-      ctx.input.method.fromFileStorage &&
+      ctx.input.method.copiesEntries &&
       !midway &&
       isMigrated &&
       wantsRaft(release) &&

@@ -12,7 +12,7 @@ import { resultOf } from "../../run/state/readState.ts";
  * before the first start on Raft.
  */
 export async function mayHaveServed(ctx: StepContext, current: ServerState): Promise<boolean> {
-  if (!ctx.input.method.fromFileStorage || current.isMigrated) return false;
+  if (!ctx.input.method.copiesEntries || current.isMigrated) return false;
   const { metadata, spec } = current.statefulSet;
   if (current.pod0 !== undefined || (spec?.replicas ?? 0) > 0) return true;
   // Every scaling increments the StatefulSet's generation, so scaling up and down again is detected too.

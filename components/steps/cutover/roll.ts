@@ -11,6 +11,7 @@ import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { endBackOff, replacePod, scale } from "../../server/podControl.ts";
 import { readState, resultOf } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -53,7 +54,7 @@ export const roll: Step<"roll", typeof READS> = {
     if (!isPodOutdated(current)) return endBackOff(ctx, `${ctx.input.release}-0`);
     // The old pod runs on file storage, or does not answer. It may have accepted writes since the data was
     // copied to Raft, so the copy is repeated before the start on Raft.
-    if (ctx.input.method.fromFileStorage && current.status0?.storageType !== "raft") return start(ctx);
+    if (ctx.input.method.copiesEntries && current.status0?.storageType !== "raft") return start(ctx);
     await replacePod(ctx, `${ctx.input.release}-0`, uid);
   },
 
@@ -100,7 +101,7 @@ async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerSta
  * checks that the Raft store is complete and up to date.
  */
 async function start(ctx: StepContext<"trial">): Promise<void> {
-  if (ctx.input.method.fromFileStorage) await repeatMigrateJob(ctx);
+  if (ctx.input.method.copiesEntries) await repeatMigrateJob(ctx);
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
 }
 
@@ -121,7 +122,7 @@ function isPodOutdated(current: ServerState): boolean {
   if (current.pod0 === undefined) return false;
   const { status } = withoutCopyContainer(current.statefulSet);
   if (revisionOf(current.pod0) !== status?.updateRevision) return true;
-  return current.status0?.storageType === "file";
+  return isSource(current.status0?.storageType);
 }
 
 /**

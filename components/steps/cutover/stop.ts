@@ -85,11 +85,11 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
 
   async observe(ctx): Promise<Observation<"stop">> {
     const current = await readServerState(ctx);
-    const { fromFileStorage, neededToStop } = ctx.input.method;
+    const { copiesEntries, neededToStop } = ctx.input.method;
     // The Helm values do not show whether the server was stopped: they are applied before the stop, or have
     // always selected Raft. So the journal decides, by whether the data was copied (step carry) or the old
     // store was moved away (step set-aside).
-    const isPastStop = fromFileStorage
+    const isPastStop = copiesEntries
       ? current.valuesSelectRaft && (await resultOf(ctx, "carry")) !== undefined
       : (await resultOf(ctx, "set-aside")) !== undefined;
     if (current.isMigrated || isPastStop)
@@ -122,7 +122,7 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
     // The server is still running, so this is the last moment at which a wrong key does no harm. On the other
     // migration methods `refuseUnready` checks the key, except if the migration creates new keys (reseed) and
     // so does not need the old key.
-    if (fromFileStorage && (await hasProvenKey(ctx)) !== true) {
+    if (copiesEntries && (await hasProvenKey(ctx)) !== true) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -155,7 +155,7 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
       ctx.log(
         "the server stops now. The key holders are asked for their key shares as soon as the data is on Raft",
       );
-    if (ctx.input.method.fromFileStorage) {
+    if (ctx.input.method.copiesEntries) {
       await applyAndCheckRaftValues(ctx, current);
       if (await tryAddCopyContainer(ctx)) return restartServer(ctx, pod0?.metadata?.uid);
     }
@@ -195,7 +195,7 @@ async function runLastChecks(
   await renewLogin(ctx, () => staysAvailable(ctx));
   // The key is checked again, because the repeated steps take minutes on a large store, and the Secret may
   // have changed in the meantime.
-  const unsealMethod = ctx.input.method.fromFileStorage
+  const unsealMethod = ctx.input.method.copiesEntries
     ? await assertProven(ctx, "Repeat stage backup, which tests the new key.")
     : undefined;
   await refuseObstacle(ctx);
@@ -205,7 +205,7 @@ async function runLastChecks(
   if (isUp) {
     await proveSoleSuccessor(ctx, "cutover");
     // That proof can take minutes. In all other cases, the login is renewed again after the Helm values are applied.
-    if (!ctx.input.method.fromFileStorage || mayReplacePods(current.statefulSet))
+    if (!ctx.input.method.copiesEntries || mayReplacePods(current.statefulSet))
       await renewLogin(ctx, () => staysAvailable(ctx));
   }
   await refuseUnwatchedOutage(() => staysAvailable(ctx));

@@ -18,6 +18,7 @@ import { isGoingDown } from "./applyRaftValues.ts";
 import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import { askForPins } from "../../release/fileStorage/askForPins.ts";
 import { readState } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 const REVERT_VALUES =
   "Your deployment tool still has the Helm values for Raft. Revert them there, and apply them again when the next run asks for them. With Argo CD, sync by hand, because the automatic sync is off.";
@@ -51,7 +52,7 @@ export async function withdrawAfter(ctx: StepContext, error: Error): Promise<voi
  * with its old config. A server that these values are replacing gets back faster if the cutover continues.
  */
 export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
-  if (!ctx.input.method.fromFileStorage) return false;
+  if (!ctx.input.method.copiesEntries) return false;
   const [now, migration] = await Promise.all([readServerState(ctx), readState(ctx)]);
   const { release, statefulSet, pod0, status0 } = now;
   const isStopped =
@@ -63,11 +64,11 @@ export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
   const hasOldPod =
     status0 === undefined
       ? !hasNodeId(statefulSet.spec?.template)
-      : ["file", "pebbledb"].includes(status0.storageType);
+      : isSource(status0.storageType) || status0.storageType === "pebbledb";
   // An earlier withdrawal may have left the defaults of a chart that has changed during the pause.
   const hasFault = async (): Promise<boolean> =>
     migration.step(["stop", "ask-raft-values"]).hasStarted &&
-    (await readLiveServer(ctx.kube, ctx.input)).storage !== "file";
+    !isSource((await readLiveServer(ctx.kube, ctx.input)).storage);
   return hasOldPod && (now.valuesSelectRaft || (await rendersRaft(ctx)) || (await hasFault()));
 }
 
@@ -85,7 +86,7 @@ export async function withdrawRaftValues(ctx: StepContext): Promise<RemedyPart[]
     await delivery.pauseAutoSync?.(ctx);
     await restoreFileConfig(ctx);
   } else {
-    await convergeRelease(ctx, { storage: "file" });
+    await convergeRelease(ctx, { storage: "source" });
     await delivery.removeRaftObjects(ctx);
   }
   await endBackOff(ctx, `${ctx.input.release}-0`);

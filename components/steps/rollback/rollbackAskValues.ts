@@ -19,6 +19,7 @@ import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import { askForPins } from "../../release/fileStorage/askForPins.ts";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -55,7 +56,7 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
     await delivery.restoreValues(ctx, release);
     // A server that still runs on file storage was never stopped, and no later step touches its volume. So
     // remove the guard here, which is the placeholder for vault.db that blocks a start on Raft.
-    if (status0?.storageType === "file") await setGuard(ctx, "none", node);
+    if (isSource(status0?.storageType)) await setGuard(ctx, "none", node);
     else await delivery.pauseAutoSync?.(ctx);
   },
 

@@ -18,6 +18,7 @@ import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { keepRunningImage, refuseUnlessWayBack } from "./wayBack.ts";
 import { landedRefusal, methodRefusal } from "../../run/rollbackRefusals.ts";
 import { readState } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -40,7 +41,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     const { release, status0, valuesSelectRaft } = await readServerState(ctx);
     const { method } = ctx.input;
     const rollbackMode = modeOf(ctx);
-    const source = method.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
+    const source = method.copiesEntries || !(await rendersRaft(ctx)) ? "file" : "raft";
     const otherMethod = rollbackMode === "one-node" ? undefined : methodRefusal(method, oldStore, source);
     if (otherMethod !== undefined) return { state: "refuse", hazard: "F80", why: otherMethod };
     const otherMode = otherModeRefusal(migration, rollbackMode);
@@ -59,7 +60,8 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     if (method.keepsStore && !isChanged && !isMarked(release) && !rollback.isUnderWay)
       return nothingDone("it is one Raft node, and nothing is paused");
     if (
-      status0?.storageType === "file" &&
+      status0 !== undefined &&
+      isSource(status0.storageType) &&
       !valuesSelectRaft &&
       !isPaused(release) &&
       !isLeftResumed(release)
@@ -75,7 +77,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
         state: "refuse",
         hazard: "F96",
         why:
-          oldStore.lastWrittenAt === undefined && status0?.storageType !== "file"
+          oldStore.lastWrittenAt === undefined && !isSource(status0?.storageType)
             ? "the release has no record of its old Helm values, and the journal has no record that the server was stopped. So stage land has completed the migration, and the file storage lacks everything written since. Set openbao-migration:rollback to false"
             : `the release has no record of its old Helm values. Restore those values by hand as ${docsPath("rollback.md")} describes, and leave the release paused`,
       };

@@ -75,7 +75,7 @@ export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"roll
     if (now.keyId !== before.keyId) return notCompared(ctx, "the HMAC key of the stored inventory is gone");
     const counted = (await hasRaftInventory(ctx)) ? await loadIfComplete(ctx, "rollback") : undefined;
     const onRaft = counted?.keyId === now.keyId && counted.isLocked !== true ? counted : undefined;
-    const options = { volatile, inUse: strict !== true && ctx.input.method.fromFileStorage };
+    const options = { volatile, inUse: strict !== true && ctx.input.method.copiesEntries };
     const comparison = compareInventory(before, now, options);
     writeNames(ctx, () => [
       ...differenceNames(before, now, options),

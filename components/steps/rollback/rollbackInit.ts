@@ -11,6 +11,7 @@ import { Refused, type Step, type Facts, type Observation, runByHand } from "../
 import { readServerState } from "../../server/serverState.ts";
 import { docsPath } from "../../config/commands.ts";
 import { resultOf } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -32,7 +33,7 @@ export const rollbackInit: Step<"rollback-init"> = {
     // While the new store may still be in use, its keys must stay in the key Secret, where its followers and
     // its unseal hook read them. A server on file storage means that somebody has rolled back by hand.
     const { status0 } = await readServerState(ctx);
-    if (status0?.storageType !== "file" && (await resultOf(ctx, "rollback-swap")) === undefined) {
+    if (!isSource(status0?.storageType) && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",

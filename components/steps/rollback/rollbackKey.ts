@@ -16,7 +16,7 @@ import {
   type Observation,
 } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
-import { runsOnFileStorage } from "./runsOnFileStorage.ts";
+import { runsOnOldStore } from "./runsOnOldStore.ts";
 import { setConfig } from "../../config/commands.ts";
 import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource.ts";
 import { resultOf } from "../../run/state/readState.ts";
@@ -33,7 +33,7 @@ export const rollbackKey: Step<"rollback-key", [], Facts<"rollback-key">> = {
 
   async observe(ctx): Promise<Observation<"rollback-key">> {
     const current = await readServerState(ctx);
-    if (await runsOnFileStorage(ctx, current))
+    if (await runsOnOldStore(ctx, current))
       return { state: "done", observed: { note: "it runs on file storage" } };
     if ((await resultOf(ctx, "rollback-swap")) !== undefined)
       return { state: "done", observed: { note: "Raft's files are set aside already" } };

@@ -17,6 +17,7 @@ import { deliveryOf } from "../../release/deliveryOf.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 import { ChartHasChanged } from "../../release/fileStorage/pins.ts";
 import { readState } from "../../run/state/readState.ts";
+import { classifyStorage } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -78,7 +79,7 @@ export async function refusalUnlessRolledBack(
 ): Promise<Observation<"rollback-resume"> | undefined> {
   const { status0, release } = await readServerState(ctx);
   const { method } = ctx.input;
-  const isServing = status0?.storageType === (method.keepsStore ? "raft" : "file") && !status0.sealed;
+  const isServing = status0?.sealed === false && classifyStorage(status0.storageType) === (method.keepsStore ? "raft" : "source");
   if (isServing && !hasMigrationValues(release, method)) return undefined;
   return {
     state: "refuse",

@@ -13,7 +13,7 @@ import {
   waitUntilStopped,
 } from "../../server/serverPods.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
-import { runsOnFileStorage } from "./runsOnFileStorage.ts";
+import { runsOnOldStore } from "./runsOnOldStore.ts";
 import { refuseLosingEdits } from "../editGuard.ts";
 import { assertReadyToKeepWrites } from "./rollbackTrial.ts";
 import { recordRaftIssuers } from "../issuer/recordIssuers.ts";
@@ -59,7 +59,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
 
   async observe(ctx): Promise<Observation<"rollback-stop">> {
     const [current, pods] = await Promise.all([readServerState(ctx), remainingServerPods(ctx)]);
-    if (await runsOnFileStorage(ctx, current))
+    if (await runsOnOldStore(ctx, current))
       return { state: "done", observed: { note: "it runs on file storage" } };
     if (current.statefulSet.spec?.replicas === 0 && pods.length === 0) {
       return { state: "done", observed: { replicas: 0 } };
@@ -93,7 +93,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     // rollback-init restores the old key, or to the mode keep-writes, which copies Raft's keyring back with
     // the data.
     if (
-      ctx.input.method.fromFileStorage &&
+      ctx.input.method.copiesEntries &&
       ctx.input.rollbackMode === undefined &&
       (await hasOtherKey(ctx))
     ) {

@@ -17,7 +17,7 @@ import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods.ts"
 import { asideName, VOLUME_FULL } from "../../run/setAside.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { carryBack, NothingMoved, restartOnRaft } from "./carryBack.ts";
-import { runsOnFileStorage } from "./runsOnFileStorage.ts";
+import { runsOnOldStore } from "./runsOnOldStore.ts";
 import { ordinalOf, FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
 import type { MigrationState } from "../../run/state/migrationState.ts";
 import { readState } from "../../run/state/readState.ts";
@@ -52,7 +52,7 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
 
   async observe(ctx): Promise<Observation<"rollback-swap">> {
     const [current, pods] = await Promise.all([readServerState(ctx), remainingServerPods(ctx)]);
-    if (await runsOnFileStorage(ctx, current))
+    if (await runsOnOldStore(ctx, current))
       return { state: "done", observed: { note: "it runs on file storage" } };
     if (pods.length > 0 || (current.statefulSet.spec?.replicas ?? 0) > 0) {
       return {
@@ -79,7 +79,7 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
     const job = {
       name: "openbao-raft-rollback",
       script: "rollbackAside.sh",
-      sourcedScripts: ["storageFiles.sh", "migrate.sh", "guardFiles.sh", "carriedFiles.sh", "exchange.sh"],
+      sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "fence.sh", "guardFiles.sh", "carriedFiles.sh", "exchange.sh"],
       // The work folder is on disk, because repairing damaged entries reads the whole Raft store into it.
       memory: false,
       files: {

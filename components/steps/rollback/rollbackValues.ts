@@ -22,6 +22,7 @@ import { kubectl, docsPath } from "../../config/commands.ts";
 import { scale, stopServer } from "../../server/podControl.ts";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
 import { readState, resultOf } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -62,7 +63,7 @@ export const rollbackValues: Step<"rollback-values"> = {
         remedy: `Restore the old Helm values by hand, as ${docsPath("rollback.md#by-hand")} describes.`,
       };
     }
-    if (current.status0?.storageType !== "file" && (await resultOf(ctx, "rollback-swap")) === undefined) {
+    if (!isSource(current.status0?.storageType) && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -76,11 +77,11 @@ export const rollbackValues: Step<"rollback-values"> = {
   async act(ctx) {
     const { namespace, release: name } = ctx.input;
     const { status0, pod0 } = await readServerState(ctx);
-    await convergeRelease(ctx, { storage: "file" });
+    await convergeRelease(ctx, { storage: "source" });
     // A server that still runs on file storage was never stopped, so step rollback-swap had nothing to do.
     // That step normally removes the guard (the placeholder for vault.db that blocks a start on Raft), so
     // remove it here.
-    if (status0?.storageType === "file") await setGuard(ctx, "none", pod0?.spec?.nodeName);
+    if (isSource(status0?.storageType)) await setGuard(ctx, "none", pod0?.spec?.nodeName);
     else if (await hasStartedWrongly(ctx)) await stopServer(ctx);
     // If no Helm upgrade was needed, the StatefulSet still has the 0 replicas that step rollback-stop set.
     if ((await readServerState(ctx)).statefulSet.spec?.replicas !== 1) {
@@ -112,7 +113,7 @@ async function hasStartedWrongly(ctx: StepContext): Promise<boolean> {
 
 /** Returns true if step stop may have set the guard, which stays when the values for Raft are taken back. */
 async function isGuardLeft({ journal }: StepContext, { release, status0 }: ServerState): Promise<boolean> {
-  if (!isPaused(release) || status0?.storageType !== "file") return false;
+  if (!isPaused(release) || !isSource(status0?.storageType)) return false;
   const { step, after } = await readState({ journal });
   return after(step(["rollback-swap", "rollback-values"]).result).step("stop").hasStarted;
 }

@@ -6,6 +6,7 @@ import { readMembership, type Membership } from "../replicas/votes.ts";
 import { docsPath } from "../../config/commands.ts";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem.ts";
 import { readState } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 export const NOT_SERVING = "Raft does not serve, and no other node has a write that the first one lacks";
 
@@ -21,7 +22,7 @@ export async function servingRaft(
   // Only the former values can help a single Raft node that does not start with those for a cluster.
   const needsLeader = ctx.input.rollbackMode === "one-node" && !ctx.input.method.keepsStore;
   const mayGoOn = !needsLeader && firstHasEveryWrite(await readState(ctx));
-  if (status0?.storageType === "file" && ctx.input.rollbackMode !== "one-node") return undefined;
+  if (isSource(status0?.storageType) && ctx.input.rollbackMode !== "one-node") return undefined;
   const isDown = mayGoOn && (status0?.sealed !== false || pods.length === 0);
   const hasLeader = !isDown && (await leaderAfterElection(ctx, pods)) !== undefined;
   const raft = hasLeader ? await membershipOrRefusal(ctx) : undefined;

@@ -32,6 +32,7 @@ import { MESSAGE, NOTE } from "../../run/stepEvents.ts";
 import { findPod, readStatefulSet } from "../../server/serverPods.ts";
 import { compareCopy } from "./compareSnapshot.ts";
 import { planImageTest } from "./imageTest.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -134,7 +135,7 @@ async function raftLeader(ctx: StepContext, pods: readonly string[]): Promise<st
   if (
     only !== undefined &&
     pods.length === 1 &&
-    (await waitForSealStatus(ctx, only)).storageType === "file"
+    isSource((await waitForSealStatus(ctx, only)).storageType)
   ) {
     throw new Refused(`${only} is on file storage, which has no snapshots`, "H2", [
       "Stage backup can save the file storage into a file instead:",

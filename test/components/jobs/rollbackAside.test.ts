@@ -190,9 +190,10 @@ needs("Linux").describe("rollbackAside.sh on a follower's volume", () => {
 
   it("needs only the scripts that every Job has", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "follower" });
-    script.scripts = tempFolder("scripts");
+    const folder = tempFolder("scripts");
+    script.scripts = [folder];
     for (const [name, text] of Object.entries(readJobScripts({ script: "rollbackAside.sh" })))
-      writeFileSync(join(script.scripts, name), text);
+      writeFileSync(join(folder, name), text);
     script.succeeds(NO_BAO);
   });
 });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { scriptPath } from "../../../components/jobs/jobFiles.ts";
 import { createHash } from "node:crypto";
 import {
   chmodSync,
@@ -265,7 +266,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
   });
 
   it("has the same names of OpenBao's own entries and folders in the scripts as in the program", () => {
-    const script = readFileSync(join(volume.scripts, "storageFiles.sh"), "utf8");
+    const script = readFileSync(scriptPath("storageFiles.sh"), "utf8");
     const lists = [...script.matchAll(/^((?:CORE|SYS)_\w+)='(.*)'$/gm)].map(([, name, value]) => [
       name,
       value,

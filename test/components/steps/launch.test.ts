@@ -11,7 +11,7 @@ import { tempFolder } from "../../support/tempFolder.ts";
 const ONLY_THE_FAILURE = /^\w+: failed: .*\nTo see whether .*\n {2}npm run status -- STACK\n$/;
 const NO_INPUT = /OPENBAO_MIGRATION_STEP is not set/;
 /** The last two are names of files beside the steps, and the last file exports a function of that name. */
-const NO_STEPS = ["nothing", "readyToStop", "runsOnFileStorage"];
+const NO_STEPS = ["nothing", "readyToStop", "runsOnOldStore"];
 
 describe("the launcher of a checkout (hazard F66)", () => {
   let project: string;

@@ -14,6 +14,6 @@ describe("loading a step by its name", () => {
   });
 
   it("fails for a file that exports a helper function instead of a step", () => {
-    assert.throws(() => loadStep("runsOnFileStorage"), /no file runsOnFileStorage\.ts exports a step/);
+    assert.throws(() => loadStep("runsOnOldStore"), /no file runsOnOldStore\.ts exports a step/);
   });
 });

@@ -45,7 +45,7 @@ export interface Job {
   readonly env?: Readonly<Record<string, string>>;
   readonly files?: Readonly<Record<string, string>>;
   /** The folder with the scripts of an earlier release. @default today's scripts */
-  readonly scripts?: string;
+  readonly scripts?: string[];
 }
 
 export const BACKUP: Job = { script: "fileCopy.sh" };

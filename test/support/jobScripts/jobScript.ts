@@ -11,14 +11,14 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import assert from "node:assert/strict";
 import { migrateConfigs } from "../../../components/jobs/migrateConfigs.ts";
 import { carryJob } from "../../../components/jobs/stepJobs.ts";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize.ts";
 import { tempFolder } from "../tempFolder.ts";
+import { scriptPath, SCRIPT_FOLDERS } from "../../../components/jobs/jobFiles.ts";
 
-const JOBS = resolve(import.meta.dirname, "../../../components/jobs");
 const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
 /** OpenBao's image has busybox's shell and tools. If this machine lacks busybox, its own shell is used. */
 export const SHELL = spawnSync("busybox", ["sh", "-c", ":"]).status === 0 ? ["busybox", "sh"] : ["sh"];
@@ -50,7 +50,7 @@ export interface Tools {
 
 /** Returns the tools that a Job's script requires before it begins. */
 export function toolsOf(script: string): string[] {
-  const text = readFileSync(join(JOBS, script), "utf8").replaceAll("\\\n", "");
+  const text = readFileSync(scriptPath(script), "utf8").replaceAll("\\\n", "");
   return (/^require_tools "\$EXIT_MISSING_TOOL" (.+)$/m.exec(text)?.[1] ?? "").trim().split(/\s+/);
 }
 
@@ -62,8 +62,8 @@ export class JobScript {
   readonly source = join(this.dir, "source");
   /** The folder on the node's disk that outlasts a restart of the init container. */
   readonly disk = join(this.dir, "disk");
-  /** The folder with the scripts. A test may replace it with that of an earlier release. */
-  scripts = JOBS;
+  /** The folders with the scripts. A test may replace them with that of an earlier release. */
+  scripts = SCRIPT_FOLDERS;
   private readonly script:
     | "auditVolume.sh"
     | "carry.sh"
@@ -151,7 +151,7 @@ export class JobScript {
     const message = join(this.dir, "message");
     rmSync(message, { force: true });
     const moved = (name: string) =>
-      readFileSync(join(this.scripts, name), "utf8")
+      readFileSync(this.scripts.map((folder) => join(folder, name)).find(existsSync)!, "utf8")
         .replaceAll(/\/openbao\/(?:data|audit)\b/g, this.data)
         .replaceAll("/openbao/source", this.source)
         .replaceAll("WORK=/scratch", `WORK=${work}`)
@@ -165,7 +165,7 @@ export class JobScript {
         )
         .replaceAll("/dev/termination-log", message)
         .replaceAll("/job/", `${job}/`);
-    const names = readdirSync(this.scripts).filter((name) => name.endsWith(".sh"));
+    const names = this.scripts.flatMap((folder) => readdirSync(folder)).filter((name) => name.endsWith(".sh"));
     const readIn = Object.fromEntries(names.map((name) => [name, moved(name)]));
     for (const [name, content] of Object.entries({
       ...readIn,

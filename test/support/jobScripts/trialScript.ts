@@ -77,7 +77,7 @@ export async function runTrial(
   const onFiles = trialConfig(SOURCE + seal, {
     ...server,
     path: "/scratch/file",
-    onFile: true,
+    isOnOldStore: true,
     maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES,
     rawStorage: back === undefined,
   });
@@ -96,7 +96,7 @@ export async function runTrial(
       script,
       sourcedScripts: [
         "storageFiles.sh",
-        "migrate.sh",
+        "view.sh", "migrate.sh",
         "liveStorage.sh",
         "liveCopy.sh",
         "serve.sh",

@@ -80,7 +80,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) => {
       const expected = "no locked or sealed OpenBao namespace";
       // On file storage, check namespace-seals reports the namespaces that have a seal of their own.
-      const blockingStates = state.method.fromFileStorage ? ["lock"] : ["lock", "sealed"];
+      const blockingStates = state.method.copiesEntries ? ["lock"] : ["lock", "sealed"];
       return judgeNamespaces(state, expected, ({ by }) => blockingStates.includes(by));
     },
     remedy: (_config, _now, state) => [
@@ -105,7 +105,7 @@ export const backupChecks: readonly Check[] = [
     waivable: false,
     examines: "OpenBao's namespaces: whether one has a seal of its own",
     judge: (state) =>
-      state.method.fromFileStorage
+      state.method.copiesEntries
         ? judgeNamespaces(state, "no OpenBao namespace with a seal of its own", ({ by }) => by !== "lock")
         : notApplicable("the store is not on file storage"),
     remedy:
@@ -206,7 +206,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
-      if (!state.method.fromFileStorage)
+      if (!state.method.copiesEntries)
         return notApplicable("the outage is only estimated for a migration that copies file storage");
       return judgeObserved(state.journal, expected, (entries) => {
         const store = measuredStore(recordsOf(entries));

@@ -21,7 +21,7 @@ export const outsideCopyChecks: readonly Check[] = [
       "the config key backup.file, and the journal. That key has a default, which only a waiver of this check turns off",
     judge: (state, { backup }) => {
       const expected = "a file in openbao-migration:backup.file";
-      if (!state.method.fromFileStorage)
+      if (!state.method.copiesEntries)
         return notApplicable("this migration method makes no copy on the volume");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       const file = backup?.file ?? migrationIn(state).step("backup-file").result?.observed.file;

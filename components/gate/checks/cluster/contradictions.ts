@@ -38,7 +38,7 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
   if (usedMethod !== undefined && cannotFollow(usedMethod, state.method)) compare("carry", method);
   if (delivery !== undefined && !isTakenOver(delivery, state, config)) compare("delivery", delivery);
   // Only a migration from file storage writes this key into the server config, and a rollback does not use it.
-  if (usedMethod?.fromFileStorage && !config.rollback)
+  if (usedMethod?.copiesEntries && !config.rollback)
     compare("performanceMultiplier", performanceMultiplier);
   return found;
 }
@@ -66,7 +66,7 @@ function cutoverSettings(state: ClusterState, release: string): CutoverSettings 
  * the check carry-unchanged decides instead which methods may follow.
  */
 function cannotFollow(used: MigrationMethod, configured: MigrationMethod): boolean {
-  return !used.startsEmpty && used.fromFileStorage !== configured.fromFileStorage;
+  return !used.startsEmpty && used.copiesEntries !== configured.copiesEntries;
 }
 
 /**

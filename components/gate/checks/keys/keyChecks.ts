@@ -175,7 +175,7 @@ export const keyChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "the same unseal key that step key-proof tested on this store";
       if (isDataMigrated(state)) return notApplicable("the key has already unsealed the store on Raft");
-      if (!state.method.fromFileStorage)
+      if (!state.method.copiesEntries)
         return notApplicable(
           "this migration method tests the unseal key against the Raft snapshot, or creates new keys",
         );

@@ -220,7 +220,7 @@ function findMissingCapabilities(
   state: ClusterState,
   { stage, harden, tokenFile, backup }: MigrationConfig,
 ): string[] {
-  const runsTrial = state.method.fromFileStorage && !isDataMigrated(state);
+  const runsTrial = state.method.copiesEntries && !isDataMigrated(state);
   // If a token file is configured, the step that creates key shares uses the key Secret's token instead. That
   // token's capabilities were not queried, so they are not checked here.
   const makesShares = stage === "harden" && harden?.shares !== undefined && tokenFile === undefined;

@@ -27,6 +27,7 @@ import {
 import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts.ts";
 import { headlessService } from "../../../chart/objects.ts";
 import { keepRest, VALUES } from "../../../chart/values.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
 
 const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, change it there.";
 
@@ -119,7 +120,7 @@ export const followerChecks: readonly Check[] = [
             admitPeers(POD_RANGE),
             applyValues(config),
             // The cutover restarts a server on file storage before any follower joins.
-            ...(server0(state)?.seal.storageType === "file" ? [] : restartServer(config, state)),
+            ...(isSource(server0(state)?.seal.storageType) ? [] : restartServer(config, state)),
             ...stayWithOneNode(),
           ],
         );

@@ -41,6 +41,8 @@ import {
   migrationIn,
 } from "../../derived/progress.ts";
 import type { MigrationState } from "../../../run/state/migrationState.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
+import { FILE_STORAGE } from "../../../sources/fileStorage/fileStorage.ts";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",
@@ -134,15 +136,15 @@ export const rollbackChecks: readonly Check[] = [
             finishRollback(migrationIn(state)),
           );
         if (migrationIn(state).hasRaftLeader) return pass("the cluster has a leader", expected);
-        const onFile = server0(state)?.seal.storageType === "file";
-        if (rollbackMode === "one-node" && (onFile || !state.method.keepsStore))
-          return onFile
+        const isOnOldStore = isSource(server0(state)?.seal.storageType);
+        if (rollbackMode === "one-node" && (isOnOldStore || !state.method.keepsStore))
+          return isOnOldStore
             ? fail("the server runs on file storage", "a Raft cluster with a leader", [
                 "There is nothing to roll back. Turn the rollback off:",
                 setConfig({ rollback: "false" }),
               ])
             : fail("the Raft cluster has no leader", "a Raft cluster with a leader");
-        if (onFile) return notApplicable("the server runs on file storage");
+        if (isOnOldStore) return notApplicable("the server runs on file storage");
         return firstHasEveryWrite(migrationIn(state))
           ? pass("no other voter", expected)
           : fail("the Raft cluster has no leader", expected);
@@ -232,7 +234,7 @@ export const rollbackChecks: readonly Check[] = [
           const otherMethod = methodRefusal(
             state.method,
             migration.oldStore,
-            server0(state)?.seal.storageType ?? "file",
+            server0(state)?.seal.storageType ?? FILE_STORAGE.type,
           );
           if (otherMethod !== undefined)
             return fail(
@@ -289,7 +291,7 @@ export const rollbackChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "the unseal key that step key-proof tested on the file storage";
       if (!isDataMigrated(state)) return notApplicable("no server runs on Raft");
-      if (!state.method.fromFileStorage)
+      if (!state.method.copiesEntries)
         return notApplicable("step rollback-key tests the old keys before the servers are stopped");
       if (config.unseal === "people") return notApplicable("no stored key is used");
       return judgeObserved(state.keyProof, expected, (proof) => {
@@ -320,7 +322,7 @@ export const rollbackChecks: readonly Check[] = [
     examines: "whether key holders replace the stored key that was tested on the file storage",
     judge: (state, config) => {
       const proof = newestProof(migrationIn(state))?.observed;
-      if (config.unseal !== "people" || !state.method.fromFileStorage || proof?.fingerprint === undefined)
+      if (config.unseal !== "people" || !state.method.copiesEntries || proof?.fingerprint === undefined)
         return notApplicable("key holders do not replace a stored key");
       const serves = activePod(state.servers) !== undefined;
       if (!serves || !isDataMigrated(state)) return notApplicable("no server is active on Raft");
@@ -388,11 +390,11 @@ function isJournalLostAfterLanding(
   { mode, keepsOriginalValues }: ReleaseView,
   { oldStore, rollback }: MigrationState,
 ): boolean {
-  const onFile = server0(state)?.seal.storageType === "file";
+  const isOnOldStore = isSource(server0(state)?.seal.storageType);
   return (
     mode === "raft" &&
     !keepsOriginalValues &&
-    !onFile &&
+    !isOnOldStore &&
     oldStore.lastWrittenAt === undefined &&
     !rollback.isUnderWay
   );
@@ -400,8 +402,8 @@ function isJournalLostAfterLanding(
 
 function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
   const expected = "a server config for file storage, and an OpenBao before 2.7";
-  const isOnFiles = server0(state)?.seal.storageType === "file";
-  if (isOnFiles && (valueOr(state.renderedStorage, undefined) ?? "file") === "file")
+  const isOnOldStore = isSource(server0(state)?.seal.storageType);
+  if (isOnOldStore && isSource(valueOr(state.renderedStorage, undefined) ?? FILE_STORAGE.type))
     return notApplicable("the server runs on file storage");
   return judgeExisting(state.wayBack, "the release", expected, ({ chart, pinned, obstacle }) => {
     if (obstacle !== undefined) return fail(obstacle.why, expected, obstacle.remedy);

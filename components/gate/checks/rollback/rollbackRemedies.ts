@@ -58,7 +58,7 @@ export function leftoversRemedy(state: ClusterState, claims: readonly string[]):
     return ["Finish or cancel the rollback first, as its own finding describes."];
   const afterOneNode = isDataMigrated(state) && migration.step(ONE_NODE_END).hasRun;
   const isBackOnFileStorage =
-    state.method.fromFileStorage && !isDataMigrated(state) && !migration.step("pause").hasRun;
+    state.method.copiesEntries && !isDataMigrated(state) && !migration.step("pause").hasRun;
   return [
     ...(afterOneNode || isBackOnFileStorage
       ? [

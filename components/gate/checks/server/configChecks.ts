@@ -209,7 +209,7 @@ function isCreatedByStep({ claims }: ClusterState, { setting, volume }: VolumePa
 /** The trial migration runs the init containers on empty volumes, and then tests the plugins and the audit logs. */
 function isLeftToTrial(state: ClusterState, { setting, volume, mayBePrepared }: VolumePath): boolean {
   const isTested = ["plugin_directory", "file_path"].includes(setting) && volume !== "hostPath";
-  return state.method.fromFileStorage && !isPastStage(state, "cutover") && mayBePrepared && isTested;
+  return state.method.copiesEntries && !isPastStage(state, "cutover") && mayBePrepared && isTested;
 }
 
 function describePaths(paths: readonly VolumePath[]): string {

@@ -49,7 +49,7 @@ export const methodChecks: readonly Check[] = [
       const { release } = config;
       const expected = "a volume that a Job on the server's node can mount while the server is running";
       const nodeId = idToSave(state, release);
-      if (nodeId === undefined && (!state.method.fromFileStorage || isDataMigrated(state)))
+      if (nodeId === undefined && (!state.method.copiesEntries || isDataMigrated(state)))
         return notApplicable("no Job needs the volume of the running server");
       return judgeObserved(state.claims, expected, (claims) => {
         const modes = claims.find((one) => one.name === `data-${release}-0`)?.accessModes ?? [];
@@ -246,7 +246,7 @@ export const methodChecks: readonly Check[] = [
       const { method, release, serverConfig } = state;
       const first = `${config.release}-0`;
       const expected = `retry_join with leader_api_addr of ${first}.${headlessService(config.release)}, or ${AUTO_JOIN}`;
-      if (method.fromFileStorage) return notApplicable(WRITES_JOINS);
+      if (method.copiesEntries) return notApplicable(WRITES_JOINS);
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return judgeExisting(release, "the release", expected, ({ mode }) => {
         if (mode !== "raft" && !method.keepsStore) return notApplicable(WRITES_JOINS);
@@ -289,7 +289,7 @@ export const methodChecks: readonly Check[] = [
       const pod = `${config.release}-0`;
       const expected = `${pod} as the node's id or in its address, and an id of its own for each pod`;
       const { method, serverConfig, statefulSet, token } = state;
-      if (method.fromFileStorage || method.fromSnapshotFile)
+      if (method.copiesEntries || method.fromSnapshotFile)
         return notApplicable("this migration method does not start from a running Raft server");
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return withServer(state, expected, ({ storageType }) => {

@@ -29,7 +29,7 @@ import {
 } from "../../derived/progress.ts";
 import { getsClusterValues } from "../../derived/raftSource.ts";
 import { withServer } from "../shared/withServer.ts";
-import { sourceKind } from "../../../sources/sourceKinds.ts";
+import { classifyStorage, isSource } from "../../../sources/sourceKinds.ts";
 import { amount } from "../../../text/text.ts";
 import { pathOf, VALUES } from "../../../chart/values.ts";
 import { ALREADY_MIGRATED } from "../../../run/rollbackRefusals.ts";
@@ -116,12 +116,12 @@ export const sourceChecks: readonly Check[] = [
     examines: "storage_type of the first server",
     judge: (state, config) => {
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
-      const { fromFileStorage, sources, oneNode } = state.method;
-      if (!fromFileStorage && isDataMigrated(state))
+      const { copiesEntries, sources, oneNode } = state.method;
+      if (!copiesEntries && isDataMigrated(state))
         return notApplicable("the data has already been migrated");
       const expected = `storage ${sources.join(" or ")} for the migration method "${config.carry}"${oneNode ? ", with one replica and one Raft node" : ""}`;
       return withServer(state, expected, ({ storageType }) => {
-        if (sourceKind(storageType) === undefined)
+        if (classifyStorage(storageType) === "foreign")
           return notApplicable("no migration method reads this storage");
         const replicas = valueOr(state.statefulSet, undefined)?.replicas ?? 1;
         const token = valueOr(state.token, undefined);
@@ -129,7 +129,7 @@ export const sourceChecks: readonly Check[] = [
         const found = `storage "${storageType}"${oneNode ? `, ${amount(replicas, "replica")}, ${amount(peers, "Raft node")}` : ""}`;
         const good = sources.includes(storageType) && (!oneNode || (replicas === 1 && peers === 1));
         if (good) return pass(found, expected);
-        if (storageType === "file")
+        if (isSource(storageType))
           return fail(found, expected, [
             "File storage is copied by the default migration method:",
             setConfig({ carry: "migrate" }),
@@ -192,7 +192,7 @@ export const sourceChecks: readonly Check[] = [
         config,
         state &&
           valueOr(state.release, undefined)?.mode === "raft" &&
-          server0(state)?.seal.storageType === "file",
+          isSource(server0(state)?.seal.storageType),
       ),
     ],
   },
@@ -212,7 +212,7 @@ export const sourceChecks: readonly Check[] = [
     judge: (state, { stage }) => {
       const expected = "a journal that records the migration";
       const { method, release, journal } = state;
-      if (!method.fromFileStorage || !isDataMigrated(state) || !reaches(stage, "cutover"))
+      if (!method.copiesEntries || !isDataMigrated(state) || !reaches(stage, "cutover"))
         return notApplicable(
           "no migration from file storage has been completed, so the journal need not record one",
         );

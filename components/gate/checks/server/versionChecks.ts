@@ -10,7 +10,7 @@ import {
 } from "../check.ts";
 import { tagOf, versionIn } from "../../../openbao/imageTag.ts";
 import type { SealStatus } from "../../../openbao/openBaoStatus.ts";
-import { sourceKind, takenVersions, versionFit } from "../../../sources/sourceKinds.ts";
+import { takenVersions, versionFit, versionsOf } from "../../../sources/sourceKinds.ts";
 import { valueOr } from "../../read/observed.ts";
 import {
   cutoverIsUnderWay,
@@ -28,6 +28,7 @@ import { askToSet } from "../../../config/remedy.ts";
 import { applyValues, restartServer } from "../shared/remedyParts.ts";
 import { isExact, plainVersion, versionNumbers } from "../../../text/version.ts";
 import { VALUES } from "../../../chart/values.ts";
+import { isFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 
 const REFUSED = "check source-supported refuses this server";
 /** OpenBao 2.7 has removed file storage, seals and plugins, so that upgrade belongs after the migration. */
@@ -48,7 +49,7 @@ export const versionChecks: readonly Check[] = [
     examines: "the standalone server config in the Helm values, converted to a Raft config in memory",
     judge: (state) => {
       const expected = "a server config that can be converted to a Raft config";
-      const isConverted = state.method.fromFileStorage
+      const isConverted = state.method.copiesEntries
         ? cutoverIsUnderWay(state) && selectsRaft(state)
         : !state.method.keepsStore && valueOr(state.release, undefined)?.mode === "raft";
       if (isConverted) return notApplicable("the release is on Raft already");
@@ -223,8 +224,8 @@ export const versionChecks: readonly Check[] = [
 /** Returns true if the server's file storage depends on the chart's default config. */
 function needsDefaultConfig(state: ClusterState): boolean {
   const hasOwnConfig = valueOr(state.release, undefined)?.hasStandaloneConfig === true;
-  const mayReturn = state.method.fromFileStorage && cutoverIsUnderWay(state);
-  return !hasOwnConfig && (mayReturn || server0(state)?.seal.storageType === "file");
+  const mayReturn = state.method.copiesEntries && cutoverIsUnderWay(state);
+  return !hasOwnConfig && (mayReturn || isFileStorage(server0(state)?.seal.storageType));
 }
 
 function pinVersion(config: MigrationConfig, state: ClusterState | undefined): string[] {
@@ -249,7 +250,7 @@ function judgeVersions(
   config: MigrationConfig,
   { version, storageType }: SealStatus,
 ): Judgement {
-  const kind = sourceKind(storageType);
+  const kind = versionsOf(storageType);
   if (kind === undefined) return notApplicable(REFUSED);
   const expected = takenVersions(kind);
   const fit = versionFit(kind, version);

@@ -13,6 +13,7 @@ import { tagOf } from "../../../openbao/imageTag.ts";
 import { hasFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 import { isTagOlder } from "../../diagnosis/storeVersion.ts";
 import { unsealCommand } from "../../diagnosis/remedies.ts";
+import { classifyStorage } from "../../../sources/sourceKinds.ts";
 
 /** Returns the sentence that tells the user how to apply changed Helm values with their delivery tool. */
 export function applyValues(config: MigrationConfig): string {
@@ -84,7 +85,7 @@ export function survivesRestart(state: ClusterState): boolean {
  */
 export function keepsStorage(state: ClusterState): boolean {
   const storage = server0(state)?.seal.storageType;
-  return (storage === "file" || storage === "raft") && startsOn(state, storage) && !isDowngradePending(state);
+  return storage !== undefined && classifyStorage(storage) !== "foreign" && startsOn(state, storage) && !isDowngradePending(state);
 }
 
 function isDowngradePending(state: ClusterState): boolean {
@@ -96,7 +97,7 @@ function isDowngradePending(state: ClusterState): boolean {
 }
 
 /** True if a new pod of the server is known to start on this storage type. */
-export function startsOn(state: ClusterState, storage: "file" | "raft"): boolean {
+export function startsOn(state: ClusterState, storage: string): boolean {
   const [release, set] = [valueOr(state.release, undefined), valueOr(state.statefulSet, undefined)];
   if (release === undefined || set === undefined || !state.renderedStorage.known) return false;
   const storageInValues = release.mode === "raft" ? "raft" : valueOr(state.serverConfig, undefined)?.storage;

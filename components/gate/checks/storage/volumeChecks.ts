@@ -44,13 +44,9 @@ import { serverValues } from "../shared/valuesRemedy.ts";
 import { claimSizeCheck } from "./claimSizeCheck.ts";
 import { headlessService } from "../../../chart/objects.ts";
 import { VALUES } from "../../../chart/values.ts";
+import { FILE_STORAGE } from "../../../sources/fileStorage/fileStorage.ts";
 
 const GIB = 1024 ** 3;
-/**
- * The free space that step file-copy (sources/fileStorage/fileCopy.sh) requires, as a multiple of the store's size. It
- * covers the backup copy, the later Raft store, and a margin.
- */
-export const COPY_FACTOR = 2.5;
 /**
  * The free space, in bytes, that Raft needs in addition. An empty Raft store preallocates two files of 16
  * MiB, and the same amount again is reserved for the log.
@@ -97,7 +93,7 @@ export const volumeChecks: readonly Check[] = [
     examines:
       "spec.shared of the ZFSVolume or LVMVolume behind data-<release>-0, or its StorageClass if that object cannot be read",
     judge: (state, { release }) => {
-      if (!state.method.fromFileStorage || isDataMigrated(state))
+      if (!state.method.copiesEntries || isDataMigrated(state))
         return notApplicable("no file storage is copied");
       const claim = valueOr(state.claims, []).find(({ name }) => name === `data-${release}-0`);
       const volume = valueOr(state.volumes, []).find(({ name }) => name === claim?.volume)?.openEbs;
@@ -372,9 +368,9 @@ export const volumeChecks: readonly Check[] = [
     waivable: true,
     examines: "the kubelet's usage statistics for the claim data-<release>-0",
     judge: (state, { release }) => {
-      const copies = state.method.fromFileStorage;
+      const copies = state.method.copiesEntries;
       const expected = copies
-        ? `free space for the backup copy, the Raft store and its log: ${COPY_FACTOR} times the used space`
+        ? `free space for the backup copy, the Raft store and its log: ${FILE_STORAGE.roomFactor} times the used space`
         : "free space for a new Raft store next to the old one: as much as is used now, plus Raft's log";
       if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
       if (state.method.keepsStore) return notApplicable("this migration method does not copy the store");
@@ -402,7 +398,7 @@ export const volumeChecks: readonly Check[] = [
             `the volume shares a disk with ${formatGib(use.availableBytes)} free; ${fallbackNote}`,
           );
         }
-        const needed = (copies ? COPY_FACTOR : 1) * use.usedBytes + RAFT_FLOOR;
+        const needed = (copies ? FILE_STORAGE.roomFactor : 1) * use.usedBytes + RAFT_FLOOR;
         const found = `${formatGib(use.availableBytes)} free, ${formatGib(needed)} needed`;
         return use.availableBytes >= needed ? pass(found, expected) : fail(found, expected);
       });

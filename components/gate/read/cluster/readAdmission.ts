@@ -109,7 +109,7 @@ async function copyDryRun(
   config: MigrationConfig,
   set: V1StatefulSet,
 ): Promise<AdmissionView | undefined> {
-  if (!migrationMethod(config).fromFileStorage) return undefined;
+  if (!migrationMethod(config).copiesEntries) return undefined;
   const words = await copyInPodObstacle(kube, config, set, carryJob(config, {}));
   return words === undefined ? undefined : { use: "copy", what: COPY_CONTAINER, answer: "refused", words };
 }

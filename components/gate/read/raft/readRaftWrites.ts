@@ -25,6 +25,7 @@ import { merged } from "../../../release/values/mergeValues.ts";
 import { renderWithHelm, whyHelmCannotAdopt } from "../../deliveries/helm/helmWrites.ts";
 import { nodeIdPatch } from "../../../chart/raftRendering.ts";
 import { exposureOf } from "../../../cluster/exposure.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
 
 /** The API server's answer to a dry run of one change that the Helm values for Raft will cause. */
 export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
@@ -84,7 +85,7 @@ export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed
   const set = seen.value as V1StatefulSet & KubeObject;
   const release: DesiredValues = valueOr(await raw.releaseObject, undefined) ?? { values: {} };
   const storage = renderedStorage(valueOr(await raw.configMap, undefined) ?? {});
-  const onFile = storage === undefined ? !wantsRaft(release) : storage === "file";
+  const isOnOldStore = storage === undefined ? !wantsRaft(release) : isSource(storage);
   const boundMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const { config } = reader;
   const { keepsStore } = migrationMethod(config);
@@ -92,8 +93,8 @@ export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed
   const isAhead = isSoleNode || (await isMergedBeforeStop(config, raw));
   const read = async (kube: KubeReader): Promise<RaftWritesView> => {
     const { writes: all, ...more } =
-      onFile || isAhead ? await planned(kube, config, set, release, boundMs) : { writes: [] };
-    const writes = onFile ? all : await raft.withoutExisting(kube, config.namespace, all);
+      isOnOldStore || isAhead ? await planned(kube, config, set, release, boundMs) : { writes: [] };
+    const writes = isOnOldStore ? all : await raft.withoutExisting(kube, config.namespace, all);
     const tried = (list: readonly PlannedWrite[]) =>
       Promise.all(list.map((one) => tryWrite(kube, config, one)));
     const routes = writes.filter((one) => raft.routesToActivePod(one, config.release));

@@ -7,6 +7,7 @@ import { renderedStorage } from "../../../release/liveRelease.ts";
 import { LAYERS } from "../../../release/values/layers.ts";
 import { readSettings, SETTINGS_NAME } from "../../../run/storedSettings.ts";
 import { findServers, type FoundServer } from "./findServers.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
 
 /** Another OpenBao release in the same namespace. */
 export interface Neighbour {
@@ -20,7 +21,7 @@ export async function readNeighbours(kube: KubeReader, own: FoundServer): Promis
   return Promise.all(
     others.map(async ({ namespace, release }) => {
       const config = await kube.find(configMapsPath(namespace, configMapName(release)));
-      return { release, isOnFileStorage: config !== undefined && renderedStorage(config) === "file" };
+      return { release, isOnFileStorage: config !== undefined && isSource(renderedStorage(config)) };
     }),
   );
 }

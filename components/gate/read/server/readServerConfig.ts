@@ -37,6 +37,7 @@ import { CONFIG_KEY } from "../../../chart/objects.ts";
 import { enablesRaft } from "../../../chart/modes.ts";
 import { hasEditableStorage } from "../../../openbao/config/raftStorage.ts";
 import { valueIn, VALUES } from "../../../chart/values.ts";
+import { classifyStorage } from "../../../sources/sourceKinds.ts";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */
 export interface ConfigFileView {
@@ -156,7 +157,7 @@ export function serverConfigView(
     storage: attempt(() => sourceStorage(whole).type.slice(0, 100)).value,
     storePath: attempt(() => {
       const { type, path } = sourceStorage(rendered === "" ? whole : running);
-      return ["file", "raft"].includes(type) ? path?.slice(0, 1000) : undefined;
+      return classifyStorage(type) === "foreign" ? undefined : path?.slice(0, 1000);
     }).value,
     raftLacks: attempt(() => raftLacks(whole, { ...options, ...joinTrust(options.tls) })).value,
     hasEditableStorage: attempt(() => hasEditableStorage(source) && !texts.some(hasStorage)).value === true,

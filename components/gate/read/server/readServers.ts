@@ -15,6 +15,7 @@ import type { Reader } from "../reader.ts";
 import { requireKeyFileToken } from "../../../openbao/keys/keySource.ts";
 import { mountsWithPodToken, type FileSizes } from "../../../server/reviewerTokens.ts";
 import type { Concealed, Credential } from "../../../openbao/keys/concealed.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
 
 /**
  * The status that one server reported, or the reason why it did not answer. `requestFailure` is the kind of failure,
@@ -58,7 +59,7 @@ export function readServers(
   };
   const { harden } = reader.config;
   const mindsLeases = harden?.rootToken !== undefined && harden.rootLeases === undefined;
-  const { finalSnapshot, fromFileStorage } = migrationMethod(reader.config);
+  const { finalSnapshot, copiesEntries } = migrationMethod(reader.config);
   const view = ask("the requests to OpenBao that need the token", (bao, token) =>
     tokenView(bao, token, reader.timeoutMs, finalSnapshot),
   );
@@ -68,7 +69,7 @@ export function readServers(
   // The mounts come last, so that their requests do not use up a rate limit quota that the checks need.
   const affectedMounts = Promise.all([isOnRaft, view]).then(([onRaft]) => {
     const only =
-      onRaft && fromFileStorage
+      onRaft && copiesEntries
         ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const)
         : undefined;
     return ask("OpenBao's mounts", (bao, token) =>
@@ -80,9 +81,9 @@ export function readServers(
     if (seen.value["reviewer-token"] === undefined) return known<string[]>([]);
     const [pod] = valueOr(await pods, []);
     const answer = pod && (await servers)[pod.name];
-    const isOnFiles = answer?.known === true && answer.value.seal.storageType === "file";
+    const isOnOldStore = answer?.known === true && isSource(answer.value.seal.storageType);
     const store =
-      pod && fileSizes && isOnFiles
+      pod && fileSizes && isOnOldStore
         ? {
             sizes: fileSizes,
             container: { namespace: reader.config.namespace, pod: pod.name, container: pod.container },

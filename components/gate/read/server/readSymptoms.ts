@@ -9,7 +9,7 @@ import { hasFurtherConfig } from "../../../openbao/config/configFiles.ts";
 import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener.ts";
 import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig.ts";
 import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads.ts";
-import { lacksFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
+import { lacksFileStorage, isFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 import { renderedConfig, renderedStorage } from "../../../release/liveRelease.ts";
 import { repeatedElections } from "../../../server/elections.ts";
 import { readElectionFacts } from "../../../server/explainElections.ts";
@@ -120,8 +120,8 @@ function servesAsRendered(
   const storage = configMap && renderedStorage(configMap);
   const version = tagOf((set && statefulSetView(set).image) ?? "");
   if (storage === undefined) return true;
-  if (storage === "pebbledb" || (storage === "file" && lacksFileStorage(version))) return false;
-  if (storage !== "file" && wasOnFilesAtBackup(migration)) return false;
+  if (storage === "pebbledb" || (isFileStorage(storage) && lacksFileStorage(version))) return false;
+  if (!isFileStorage(storage) && wasOnFilesAtBackup(migration)) return false;
   const serving = Object.values(answers)
     .flatMap((answer) => (answer.known ? answer.value.seal : []))
     .filter((seal) => seal.initialized && seal.storageType === storage);

@@ -117,7 +117,7 @@ describe("a return to file storage with values that leave the config and the ima
       ).applying(helm, "file");
       const values = { server: { ...(raftLayer('storage "raft" {}', "helm")["server"] as object), image } };
       fixture.has({ ...old, status: "superseded" }).has({ revision: 5, values, chartVersion: "0.30.9" });
-      await convergeRelease(fixture.context, { storage: "file" });
+      await convergeRelease(fixture.context, { storage: "source" });
       assert.deepEqual(parse(helm.calls[0]!.stdin), PINNED);
       fixture.has({ revision: 6, values: PINNED, chartVersion: "0.30.9", ours: true });
       await helmDelivery.resume(fixture.context, await fixture.readRelease(), {});

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { COPY_FACTOR, RAFT_FLOOR } from "../../../../../components/gate/checks/storage/volumeChecks.ts";
+import { RAFT_FLOOR } from "../../../../../components/gate/checks/storage/volumeChecks.ts";
 import { NONE, RESEED, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
 import {
   configOf,
@@ -8,9 +8,10 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture.ts";
+import { FILE_STORAGE } from "../../../../../components/sources/fileStorage/fileStorage.ts";
 
 const USED = 1024 ** 3;
-const NEEDED = COPY_FACTOR * USED + RAFT_FLOOR;
+const NEEDED = FILE_STORAGE.roomFactor * USED + RAFT_FLOOR;
 
 function fixtureWith(availableBytes: number, fixture = standaloneFixture()): GateFixture {
   fixture.kube.answer("get", "/api/v1/nodes/node-0/proxy/stats/summary", () => ({
@@ -39,7 +40,7 @@ describe("check data-room (F33)", () => {
   it("requires exactly as much free space as step file-copy does", () => {
     const script = readFileSync("components/sources/fileStorage/fileCopy.sh", "utf8");
     const [, times, over, marginKiB] = /used \* (\d+) \/ (\d+) \+ (\d+)/.exec(script)!.map(Number);
-    assert.equal(times! / over!, COPY_FACTOR);
+    assert.equal(times! / over!, FILE_STORAGE.roomFactor);
     assert.equal(marginKiB! * 1024, RAFT_FLOOR);
   });
 

@@ -3,13 +3,14 @@ import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
 import type { ServerState } from "../../server/serverState.ts";
 import { resultOf } from "../../run/state/readState.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /**
  * Returns true if the server runs on file storage, or is starting and can only start on file storage. The
  * rollback does not stop such a server again.
  */
-export async function runsOnFileStorage(ctx: StepContext, current: ServerState): Promise<boolean> {
-  if (current.status0 !== undefined) return current.status0.storageType === "file";
+export async function runsOnOldStore(ctx: StepContext, current: ServerState): Promise<boolean> {
+  if (current.status0 !== undefined) return isSource(current.status0.storageType);
   if (current.valuesSelectRaft || current.isMigrated || (current.statefulSet.spec?.replicas ?? 0) === 0)
     return false;
   // With OnDelete, the pod keeps an image that the StatefulSet no longer has.
