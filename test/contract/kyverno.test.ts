@@ -6,7 +6,6 @@ import { replicaFloorEdit } from "../../components/checkout/replicaFloorEdit.ts"
 import { at, listAt, nameOf } from "../../components/cluster/fields.ts";
 import { KubeError } from "../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
-import { resourceOf } from "../../components/cluster/paths.ts";
 import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 import { partsOf, type Remedy } from "../../components/config/remedy.ts";
 import { resolveRemedy } from "../../components/gate/checks/check.ts";
@@ -110,8 +109,6 @@ describeWith("kyverno", "with the real Kyverno CLI,", () => {
     /** Runs the check on a cluster in memory, whose dry run of the pause is answered by Kyverno. */
     async function judged(policies: readonly KubeObject[], exceptions: readonly KubeObject[] = []) {
       const { kube, access } = standaloneFixture();
-      for (const one of policies)
-        kube.put(`/apis/${one.apiVersion}/${resourceOf(one.kind!)}/${nameOf(one)}`, { ...one });
       const { objections, stored } = applyPolicies(policies, [paused], exceptions);
       const denial = objections.find(({ policy }) => policy !== "report-suspended");
       kube.answer("mergePatch", RELEASE, () => {
@@ -123,40 +120,29 @@ describeWith("kyverno", "with the real Kyverno CLI,", () => {
       return { ...check.judge(state, config), remedy: resolveRemedy(check, config, state.takenAt, state) };
     }
 
-    /** Adds each printed entry to the places that the sentence before it names. */
-    function followed(remedy: Remedy, original: readonly KubeObject[]): KubeObject[] {
+    /** Adds the entry that the remedy prints for Kyverno to one rule. */
+    function followed(remedy: Remedy, original: readonly KubeObject[], ruleName: string): KubeObject[] {
       const policies = structuredClone([...original]);
-      partsOf(remedy).forEach((part, n, parts) => {
-        if (typeof part === "string" || !("snippet" in part)) return;
-        const sentence = String(parts[n - 1]);
-        const [outer = "", inner = ""] = /the list (\S+)/.exec(sentence)![1]!.split(".");
-        for (const [, rule, policyTitle] of sentence.matchAll(/of (?:rule (\S+) in )?(\w+ [-\w]+)/g)) {
-          const policy = policies.find((one) => title(one) === policyTitle);
-          const rules = listAt(policy, "spec", "rules") as { name: string }[];
-          const place = (rule === undefined ? policy : rules.find(({ name }) => name === rule)) as Record<
-            string,
-            object
-          >;
-          const entries = [...listAt(place, outer, inner), ...(parse(part.snippet.join("\n")) as object[])];
-          place[outer] = { ...place[outer], [inner]: entries };
-        }
-      });
+      const [snippet] = partsOf(remedy).flatMap((part) =>
+        typeof part !== "string" && "snippet" in part ? [part.snippet.join("\n")] : [],
+      );
+      const rules = policies.flatMap((one) => listAt(one, "spec", "rules")) as Record<string, unknown>[];
+      const rule = rules.find(({ name }) => name === ruleName)!;
+      rule["exclude"] = { any: [...listAt(rule, "exclude", "any"), ...(parse(snippet!) as object[])] };
       return policies;
     }
 
     it("exempts only this HelmRelease, both from a policy that resets its retries and from a second policy that requires retries", async () => {
       const first = await judged(policies);
       assert.match(first.found, /remediation of the HelmRelease stays \{"retries":5/);
-      assert.doesNotMatch(JSON.stringify(first.remedy), /has-timeout|report-suspended/);
-      const exempting = followed(first.remedy, policies);
+      const halfway = followed(first.remedy, policies, "retry-upgrades");
+      const second = await judged(halfway);
+      assert.match(second.found, /reliable-releases: .*must retry/);
+      const exempting = followed(second.remedy, halfway, "has-retries");
       assert.equal((await judged(exempting)).verdict, "pass");
       assert.ok(
         applyPolicies(exempting, [other]).objections.some(({ policy }) => policy === "reliable-releases"),
       );
-
-      const halfway = await judged([exempting[0]!, ...policies.slice(1)]);
-      assert.match(halfway.found, /reliable-releases: .*must retry/);
-      assert.doesNotMatch(JSON.stringify(halfway.remedy), /default-retries/);
     });
 
     it("is not needed with the example's PolicyException, which exempts no other HelmRelease", async () => {

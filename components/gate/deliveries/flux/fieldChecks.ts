@@ -6,8 +6,9 @@ import { waive } from "../../waivers.ts";
 import { helmReleaseOf } from "../../../release/release.ts";
 import { withFlux } from "../../checks/shared/withDelivery.ts";
 import { judgeDryRuns } from "../../checks/cluster/admissionChecks.ts";
-import { valueOr } from "../../read/observed.ts";
-import { exemptionRemedy } from "./pausePolicies.ts";
+import { snippetOf } from "../../../config/remedy.ts";
+import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause.ts";
+import { toYaml } from "../../../text/toYaml.ts";
 
 /**
  * Checks for other tools that write the HelmRelease fields that this program changes. Most of these tools are
@@ -87,12 +88,18 @@ export const fieldChecks: readonly Check[] = [
         views.length === 0 ? notApplicable("there is no HelmRelease") : pass("admitted", expected),
       );
     }),
-    remedy: (config, _now, state) => {
-      const dryRuns = state === undefined ? [] : valueOr(state.admission, []);
-      return exemptionRemedy(
-        dryRuns.flatMap(({ policies = [] }) => policies),
-        helmReleaseOf(config),
-      );
+    remedy: (config) => {
+      const { name, namespace } = helmReleaseOf(config);
+      const resources = { kinds: ["HelmRelease"], namespaces: [namespace], names: [name] };
+      const expression = `request.namespace != '${namespace}' || request.name != '${name}'`;
+      return [
+        EXEMPT_RELEASE,
+        "In a rule of Kyverno, add this entry to the list exclude.any. If the rule's exclude has another form, turn that into an entry of the list, too:",
+        snippetOf(toYaml([{ resources }])),
+        "In a policy that is written in CEL, add this entry to the list spec.matchConditions:",
+        snippetOf(toYaml([{ name: "openbao-raft-migration", expression }])),
+        "If the finding names another rule, such as one against spec.suspend, exempt the HelmRelease from that rule. If the policies come from Git, change them there.",
+      ];
     },
   },
 ];

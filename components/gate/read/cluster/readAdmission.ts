@@ -20,8 +20,6 @@ import {
 import { notKnown, valueOr, type Observed } from "../observed.ts";
 import { podNeeds, type Needs } from "../../../cluster/quota.ts";
 import type { PodView } from "../../../cluster/readWorkload.ts";
-import { helmReleaseOf } from "../../../release/release.ts";
-import { readPausePolicies, type PausePolicy } from "../../deliveries/flux/pausePolicies.ts";
 import type { Reader } from "../reader.ts";
 
 /**
@@ -37,8 +35,6 @@ export interface AdmissionView {
   readonly words: string;
   /** How much quota the object uses. Present only for a pod. */
   readonly needs?: Needs;
-  /** The policies that may be the cause. Present only for a pause that is refused. */
-  readonly policies?: readonly PausePolicy[];
 }
 
 interface Raw {
@@ -125,6 +121,5 @@ async function pauseDryRun(kube: KubeReader, config: MigrationConfig): Promise<A
   if (tried.status === 404) return undefined;
   const leftOn = tried.stored && write.faultOf(tried.stored);
   const answer = leftOn !== undefined ? "refused" : tried.answer === "exists" ? "admitted" : tried.answer;
-  const causes = answer === "refused" && { policies: await readPausePolicies(kube, helmReleaseOf(config)) };
-  return { use: "pause", what: tried.what, answer, words: leftOn ?? tried.words, ...causes };
+  return { use: "pause", what: tried.what, answer, words: leftOn ?? tried.words };
 }

@@ -34,6 +34,7 @@ export const fieldHazards: readonly PlantedHazard[] = [
       })),
     found:
       /^HelmRelease openbao: .*spec\.upgrade\.remediation of the HelmRelease stays {"retries":3,"remediateLastFailure":true}/,
+    remedy: /exclude\.any[^]*- HelmRelease[^]*spec\.matchConditions[^]*request\.name != 'openbao'/,
   },
   {
     check: "pause-admitted",
