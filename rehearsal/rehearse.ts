@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { readJournal } from "../components/cluster/journal.ts";
@@ -228,15 +228,11 @@ function optionsFor(
 
 /** Implements --check, which leaves no file behind. */
 async function checkMachine(typed: readonly string[]): Promise<void> {
-  const scratch = mkdtempSync(join(tmpdir(), "openbao-rehearsal-"));
-  try {
-    const like = await readLikeness(typed, () => undefined, process.cwd(), scratch);
-    const { options, onKind } = optionsFor(typed, like);
-    requireParts(options, scratch, onKind, like);
-    console.log("This machine has what the rehearsal needs to start.");
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+  using scratch = mkdtempDisposableSync(join(tmpdir(), "openbao-rehearsal-"));
+  const like = await readLikeness(typed, () => undefined, process.cwd(), scratch.path);
+  const { options, onKind } = optionsFor(typed, like);
+  requireParts(options, scratch.path, onKind, like);
+  console.log("This machine has what the rehearsal needs to start.");
 }
 
 runCommand(async (typed) => {

@@ -1,5 +1,5 @@
 // Measures how long the search for other readers takes in generated repositories. It needs no cluster.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
@@ -77,12 +77,8 @@ runCommand(async (words) => {
       `Expected numbers of files that are multiples of 10 from 20 up, but found: ${words.join(" ")}`,
     );
   for (const size of sizes) {
-    const folder = mkdtempSync(join(tmpdir(), "bench-readers-"));
-    try {
-      const seconds = await measure(folder, size);
-      console.log(`${size} files: ${seconds.map((one) => `${one.toFixed(2)} s`).join(", ")}`);
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
+    using folder = mkdtempDisposableSync(join(tmpdir(), "bench-readers-"));
+    const seconds = await measure(folder.path, size);
+    console.log(`${size} files: ${seconds.map((one) => `${one.toFixed(2)} s`).join(", ")}`);
   }
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
@@ -59,32 +59,28 @@ async function harden(run: HardenRun): Promise<Hardened> {
   const { unsealKey, shares = [unsealKey] } = await readUnsealKey(kube, SOURCE_NAMESPACE, one);
   const oldKeys = shares.map(reveal);
   // Save the old key outside the run's folder, because the leak scan allows no key there.
-  const folder = mkdtempSync(join(tmpdir(), "openbao-harden-"));
+  using folder = mkdtempDisposableSync(join(tmpdir(), "openbao-harden-"));
+  const keepKeyIn = join(folder.path, "recovery-key");
+  const config = { ...(await prepareNewSeal(run)), keepKeyIn };
+  const rollbackClaims =
+    options.hardenRollback === true ? await rollBackOrFail(run, config, { unsealKey, shares }) : [];
+  const load = await startLoad(runDir, rehearsalLoad(kube, options));
+  const { kill, method, replicas } = options;
+  let loadLog: LoadLog;
+  let stages: StageRun[];
+  let noChange: boolean;
   try {
-    const keepKeyIn = join(folder, "recovery-key");
-    const config = { ...(await prepareNewSeal(run)), keepKeyIn };
-    const rollbackClaims =
-      options.hardenRollback === true ? await rollBackOrFail(run, config, { unsealKey, shares }) : [];
-    const load = await startLoad(runDir, rehearsalLoad(kube, options));
-    const { kill, method, replicas } = options;
-    let loadLog: LoadLog;
-    let stages: StageRun[];
-    let noChange: boolean;
-    try {
-      stages = await runStages(stack, kube, { kill, method, replicas, hardenBy: config }, log);
-      noChange = changedNothing(await stack.up());
-    } finally {
-      loadLog = await load.stop();
-    }
-    const isKeyInFile = readFileSync(keepKeyIn, "utf8").trim().split("\n").join() === oldKeys.join();
-    const view = { ...(await observeHardened(run, oldKeys, loadLog)), isKeyInFile, noChange };
-    const keys = [...oldKeys, ...(run.pgpHolders?.secrets() ?? [])];
-    const decrypted = await checkCiphertexts(run, "after stage harden");
-    const validated = identityTokenClaim(loadLog, "after stage harden");
-    return { stages, claims: [...rollbackClaims, ...hardenClaims(view), decrypted, validated], keys };
+    stages = await runStages(stack, kube, { kill, method, replicas, hardenBy: config }, log);
+    noChange = changedNothing(await stack.up());
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    loadLog = await load.stop();
   }
+  const isKeyInFile = readFileSync(keepKeyIn, "utf8").trim().split("\n").join() === oldKeys.join();
+  const view = { ...(await observeHardened(run, oldKeys, loadLog)), isKeyInFile, noChange };
+  const keys = [...oldKeys, ...(run.pgpHolders?.secrets() ?? [])];
+  const decrypted = await checkCiphertexts(run, "after stage harden");
+  const validated = identityTokenClaim(loadLog, "after stage harden");
+  return { stages, claims: [...rollbackClaims, ...hardenClaims(view), decrypted, validated], keys };
 }
 
 async function rollBackOrFail(...given: Parameters<typeof rollBackHarden>): Promise<Claim[]> {

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument, YAMLSeq } from "yaml";
@@ -48,14 +48,10 @@ export async function tlsSecret(
  * @param names the subject alternative names, as "DNS:NAME" or "IP:ADDRESS"
  */
 export async function newCertificate(commonName: string, names: readonly string[]): Promise<Certificate> {
-  const folder = mkdtempSync(join(tmpdir(), "openbao-tls-"));
-  try {
-    await makeServerPki(folder, { commonName, names });
-    const read = (name: string): string => readFileSync(join(folder, name), "utf8");
-    return { "ca.crt": read("ca.crt"), "tls.crt": read("server.crt"), "tls.key": read("server.key") };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), "openbao-tls-"));
+  await makeServerPki(folder.path, { commonName, names });
+  const read = (name: string): string => readFileSync(join(folder.path, name), "utf8");
+  return { "ca.crt": read("ca.crt"), "tls.crt": read("server.crt"), "tls.key": read("server.key") };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, normalize } from "node:path";
 import { record } from "../../openbao/openBaoStatus.ts";
@@ -26,17 +26,13 @@ export async function withChart<T>(
   chart: Readonly<Record<string, unknown>>,
   use: (folder: string) => Promise<T>,
 ): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), "openbao-raft-chart-"));
-  try {
-    for (const [name, content] of chartFiles(chart)) {
-      const path = join(folder, requireRelativePath(name));
-      mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-      writeFileSync(path, content, { mode: 0o600 });
-    }
-    return await use(folder);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
+  using folder = mkdtempDisposableSync(join(tmpdir(), "openbao-raft-chart-"));
+  for (const [name, content] of chartFiles(chart)) {
+    const path = join(folder.path, requireRelativePath(name));
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    writeFileSync(path, content, { mode: 0o600 });
   }
+  return await use(folder.path);
 }
 
 /** Returns the names and contents of the chart's files. */

@@ -2,7 +2,7 @@
 // outage if the kubeconfig's credential plugin needs OpenBao. The credential travels through a Unix socket in a private
 // folder, so it is in no argument, environment variable or file.
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
@@ -36,9 +36,9 @@ export async function withHelmLogin<T>(
       (error: unknown) => ((failure = error), socket.end()),
     );
   });
-  const folder = mkdtempSync(join(tmpdir(), "openbao-raft-"));
+  using folder = mkdtempDisposableSync(join(tmpdir(), "openbao-raft-"));
   try {
-    const [socket, file] = [join(folder, "login"), join(folder, "kubeconfig")];
+    const [socket, file] = [join(folder.path, "login"), join(folder.path, "kubeconfig")];
     await once(server.listen(socket), "listening");
     const plugin = { command: process.execPath, args: ["--eval", PRINT_SOCKET, socket] };
     const user = { ...others, exec: { apiVersion: API_VERSION, interactiveMode: "Never", ...plugin } };
@@ -51,7 +51,6 @@ export async function withHelmLogin<T>(
     throw failure ?? error;
   } finally {
     server.close();
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 

@@ -2,7 +2,7 @@
 // After: each node whose ingress firewall blocks by default allows Raft's ports from every node subnet. No
 // node was rebooted. A node that accepts by default is unchanged, because adding a rule there would close the
 // ports to everybody else.
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { record } from "../../openbao/openBaoStatus.ts";
@@ -100,12 +100,8 @@ async function readFirewalls(
  * removes the file.
  */
 async function withPatch<T>(nodeSubnets: readonly string[], use: (file: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), "openbao-talos-"));
-  try {
-    const file = join(folder, "rule.yaml");
-    await writeFile(file, toYaml(networkRule(nodeSubnets)), { mode: 0o600 });
-    return await use(file);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), "openbao-talos-"));
+  const file = join(folder.path, "rule.yaml");
+  await writeFile(file, toYaml(networkRule(nodeSubnets)), { mode: 0o600 });
+  return await use(file);
 }

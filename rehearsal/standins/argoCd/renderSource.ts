@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -31,27 +31,23 @@ export async function renderSource(
   commit: string,
   release: { readonly name: string; readonly namespace: string; readonly kubeVersion: string },
 ): Promise<KubeObject[]> {
-  const folder = mkdtempSync(join(tmpdir(), "argo-cd-stand-in-"));
-  try {
-    const [clone, values] = [join(folder, "clone"), join(folder, "values.yaml")];
-    await run(["git", "clone", "--quiet", "--no-checkout", "--", fileURLToPath(source.repoURL), clone]);
-    await run(["git", "-C", clone, "checkout", "--quiet", commit]);
-    writeFileSync(values, source.helm?.values ?? "");
-    const manifest = await run([
-      toolPath("helm"),
-      "template",
-      source.helm?.releaseName ?? release.name,
-      join(clone, source.path),
-      `--namespace=${release.namespace}`,
-      `--kube-version=${release.kubeVersion}`,
-      `--values=${values}`,
-      "--no-hooks",
-    ]);
-    // Kubernetes reads YAML 1.1, in which a file mode such as 0444 is an octal number.
-    return parseAllDocuments(manifest, { version: "1.1", uniqueKeys: false }).flatMap(
-      (document) => (document.toJS() as KubeObject | null) ?? [],
-    );
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), "argo-cd-stand-in-"));
+  const [clone, values] = [join(folder.path, "clone"), join(folder.path, "values.yaml")];
+  await run(["git", "clone", "--quiet", "--no-checkout", "--", fileURLToPath(source.repoURL), clone]);
+  await run(["git", "-C", clone, "checkout", "--quiet", commit]);
+  writeFileSync(values, source.helm?.values ?? "");
+  const manifest = await run([
+    toolPath("helm"),
+    "template",
+    source.helm?.releaseName ?? release.name,
+    join(clone, source.path),
+    `--namespace=${release.namespace}`,
+    `--kube-version=${release.kubeVersion}`,
+    `--values=${values}`,
+    "--no-hooks",
+  ]);
+  // Kubernetes reads YAML 1.1, in which a file mode such as 0444 is an octal number.
+  return parseAllDocuments(manifest, { version: "1.1", uniqueKeys: false }).flatMap(
+    (document) => (document.toJS() as KubeObject | null) ?? [],
+  );
 }

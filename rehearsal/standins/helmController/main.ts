@@ -8,7 +8,7 @@
  *
  * It writes its pid to the ready file once it has listed all HelmReleases, and runs until SIGTERM or SIGINT.
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
@@ -34,8 +34,8 @@ async function main(): Promise<void> {
   const config = new KubeConfig();
   config.loadFromFile(kubeconfig);
   // Give Helm an empty home folder, so that the user's Helm plugins and repositories have no effect.
-  const helmHome = mkdtempSync(join(tmpdir(), "rehearsal-helm-"));
-  const helm = new Helm(fromEnvironment("REHEARSAL_HELM"), kubeconfig, helmHome);
+  using helmHome = mkdtempDisposableSync(join(tmpdir(), "rehearsal-helm-"));
+  const helm = new Helm(fromEnvironment("REHEARSAL_HELM"), kubeconfig, helmHome.path);
   const tools = { cluster: new ClusterAccess(config), helm, chartsDir };
   const queue = new ReleaseQueue(
     (namespace, name) => reconcileRelease(tools, namespace, name),
@@ -54,7 +54,6 @@ async function main(): Promise<void> {
     await queue.stop();
   } finally {
     rmSync(readyFile, { force: true });
-    rmSync(helmHome, { recursive: true, force: true });
   }
 }
 
