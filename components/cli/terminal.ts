@@ -27,12 +27,9 @@ export function printError(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-/**
- * Returns a function that colours text for a terminal. It adds no colours for a pipe, or if NO_COLOR is set.
- */
+/** Returns a function that colours text if the stream is a terminal with colours. NO_COLOR and FORCE_COLOR override that. */
 export function paintFor(stream: NodeJS.WriteStream): Paint {
-  const hasColours = stream.isTTY && stream.hasColors();
-  return (tone, text) => (hasColours ? styleText(tone === "good" ? "green" : "red", text, { stream }) : text);
+  return (tone, text) => styleText(tone === "good" ? "green" : "red", text, { stream });
 }
 
 /**
