@@ -11,7 +11,7 @@ import {
 } from "./controlPlane.ts";
 import { listensForDevicePlugins } from "./devicePluginSocket.ts";
 import { allNodesReady, apiIsReady, dnsAnswers } from "./health.ts";
-import { buildImage, importImage, type BuiltImage } from "./images.ts";
+import { buildImages, importImage, type BuiltImage } from "./images.ts";
 import { COREDNS_IMAGE, imageSpecs, PAUSE_IMAGE, workloadImages } from "./imageSpecs.ts";
 import { recordMachine } from "./kernelSettings.ts";
 import { componentKubeconfig, writeKubeconfigs } from "./kubeconfigs.ts";
@@ -65,7 +65,7 @@ export async function bringUp(
       writeKubeconfigs();
     }
     // An earlier run may have imported a different OpenBao binary, even under the same version number.
-    const images = workloadImages(builds).map(buildImage);
+    const images = await buildImages(workloadImages(builds));
     await Promise.all(nodesOf(state).map((node) => ensureAllImported(state, node, images)));
     log("The rehearsal cluster is already up.");
     return;
@@ -133,7 +133,9 @@ async function startAll(state: ClusterState, log: Log, builds: readonly OpenBaoB
   const api = new Api();
   try {
     const controlPlane = startControlPlane(state, api, log);
-    const images = imageSpecs(builds).map(buildImage);
+    // A failure is reported below, and must not count as unhandled while the images are built.
+    controlPlane.catch(() => undefined);
+    const images = await buildImages(imageSpecs(builds));
     let kubelets = controlPlane;
     const startInTurn = (node: NodeLayout) => (kubelets = kubelets.then(() => startKubelet(state, node)));
     await Promise.all([

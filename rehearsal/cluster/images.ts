@@ -29,8 +29,15 @@ export function imageKey(spec: ImageSpec): string {
   return hash.digest("hex").slice(0, 16);
 }
 
+/** Builds one image after the other, because each is in memory while it is built. */
+export async function buildImages(specs: readonly ImageSpec[]): Promise<BuiltImage[]> {
+  const images: BuiltImage[] = [];
+  for (const spec of specs) images.push(await buildImage(spec));
+  return images;
+}
+
 /** Builds the image unless it is already cached, and removes older builds with the same name. */
-export function buildImage(spec: ImageSpec): BuiltImage {
+export async function buildImage(spec: ImageSpec): Promise<BuiltImage> {
   const folder = cacheDir("images");
   mkdirSync(folder, { recursive: true });
   const key = imageKey(spec);
@@ -39,21 +46,21 @@ export function buildImage(spec: ImageSpec): BuiltImage {
   if (existsSync(file)) return { name: spec.name, file, key };
   for (const old of readdirSync(folder).filter((name) => name.startsWith(`${stem}-`)))
     rmSync(join(folder, old));
-  writeArchive(spec, file);
+  await writeArchive(spec, file);
   return { name: spec.name, file, key };
 }
 
-function writeArchive(spec: ImageSpec, file: string): void {
+async function writeArchive(spec: ImageSpec, file: string): Promise<void> {
   const layer = `${file}.layer`;
   try {
-    const diffId = writeTar(layer, spec.entries);
+    const diffId = await writeTar(layer, spec.entries);
     const config = JSON.stringify(imageConfig(spec, diffId));
     const configName = `${createHash("sha256").update(config).digest("hex")}.json`;
     const manifest = JSON.stringify([
       { Config: configName, RepoTags: [spec.name], Layers: [`${diffId}.tar`] },
     ]);
     const common = { kind: "text", mode: 0o644 } as const;
-    writeTar(`${file}.part`, [
+    await writeTar(`${file}.part`, [
       { ...common, path: configName, text: config },
       { kind: "copy", path: `${diffId}.tar`, source: layer, mode: 0o644 },
       { ...common, path: "manifest.json", text: manifest },

@@ -67,7 +67,7 @@ export async function writeUserFiles({ shell, folder }: DataVolume): Promise<voi
     mode: 0o644,
     text: "[INFO]  core: vault is unsealed\n",
   } as const;
-  await runScript(shell, WRITE, [folder, ...LOG_FILES], gzipSync(tarBytes([log])));
+  await runScript(shell, WRITE, [folder, ...LOG_FILES], gzipSync(await tarBytes([log])));
 }
 
 /** Hashes every regular file that is now at or below one of `USER_NAMES`. */

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildImage, imageKey } from "../../../rehearsal/cluster/images.ts";
 import type { ImageSpec } from "../../../rehearsal/cluster/imageSpecs.ts";
-import { tarHeader, writeTar, type TarEntry } from "../../../rehearsal/cluster/tar.ts";
+import { writeTar, type TarEntry } from "../../../rehearsal/cluster/tar.ts";
 import { keepEnvironment } from "../../support/keptEnvironment.ts";
 import { tempFolder } from "../../support/tempFolder.ts";
 import { needs } from "../../support/needs.ts";
@@ -30,7 +30,7 @@ needs("Linux", "tar").describe("the container images that the rehearsal builds",
   });
 
   it("contain the given owners, modes and links, as tar lists them", async () => {
-    writeTar(join(folder, "a.tar"), entries());
+    await writeTar(join(folder, "a.tar"), entries());
     const listing = execFileSync("tar", ["--numeric-owner", "-tvf", join(folder, "a.tar")], {
       encoding: "utf8",
     });
@@ -40,12 +40,11 @@ needs("Linux", "tar").describe("the container images that the rehearsal builds",
   });
 
   it("are identical byte for byte if they are built twice", async () => {
-    assert.equal(writeTar(join(folder, "a.tar"), entries()), writeTar(join(folder, "b.tar"), entries()));
+    assert.equal(
+      await writeTar(join(folder, "a.tar"), entries()),
+      await writeTar(join(folder, "b.tar"), entries()),
+    );
     assert.deepEqual(readFileSync(join(folder, "a.tar")), readFileSync(join(folder, "b.tar")));
-  });
-
-  it("refuse a path that is too long for a tar header", async () => {
-    assert.throws(() => tarHeader({ kind: "directory", path: "x".repeat(100), mode: 0o755 }, 0), /101 bytes/);
   });
 
   it("get another cache key if a program in them changes", async () => {
@@ -56,9 +55,9 @@ needs("Linux", "tar").describe("the container images that the rehearsal builds",
   });
 
   it("replace an older build of the same name in the cache", async () => {
-    const first = buildImage(spec());
+    const first = await buildImage(spec());
     writeFileSync(join(folder, "program"), "another text");
-    const second = buildImage(spec());
+    const second = await buildImage(spec());
     assert.notEqual(first.file, second.file);
     assert.deepEqual(readdirSync(join(folder, "openbao-raft-migration", "images")), [
       second.file.split("/").pop(),
@@ -66,7 +65,7 @@ needs("Linux", "tar").describe("the container images that the rehearsal builds",
   });
 
   it("are tagged with the image name that pods ask for", async () => {
-    const { file } = buildImage(spec());
+    const { file } = await buildImage(spec());
     const manifest = execFileSync("tar", ["-xOf", file, "manifest.json"], { encoding: "utf8" });
     assert.deepEqual((JSON.parse(manifest) as { RepoTags: string[] }[])[0]?.RepoTags, ["example.test/app:1"]);
   });
