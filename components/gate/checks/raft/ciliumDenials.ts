@@ -12,7 +12,8 @@ import {
   type PolicySubjects,
 } from "../../read/raft/readPolicies.ts";
 import {
-  answer,
+  allOf,
+  anyOf,
   coversApiPort,
   coversDnsPods,
   coversDnsPort,
@@ -43,35 +44,32 @@ export function deniesEgress(
 ): Allowed {
   const answers = denyRules(policy, pod, "egress").map((rule) =>
     to === "DNS"
-      ? [coversDnsPort(policy, rule), namesDns(policy, rule)]
-      : [coversApiPort(policy, rule, subjects.apiPort), namesApiServer(policy, rule, subjects.apiAddresses)],
+      ? allOf([coversDnsPort(policy, rule), namesDns(policy, rule)])
+      : allOf([
+          coversApiPort(policy, rule, subjects.apiPort),
+          namesApiServer(policy, rule, subjects.apiAddresses),
+        ]),
   );
-  return answer(
-    answers.some((parts) => parts.every((part) => part === "yes")),
-    answers.some((parts) => !parts.includes("no")),
-  );
+  return anyOf(answers);
 }
 
 /** The address that the documentation of Kubernetes gives to NodeLocal DNSCache. */
 const NODE_LOCAL_DNS = "169.254.20.10";
 
 function namesDns(policy: Policy, rule: unknown): Allowed {
-  return answer(
-    coversDnsPods(policy, rule) === "yes",
-    hasEntity(rule, "host") || namesOtherObjects(rule) || coversAddress(rule, NODE_LOCAL_DNS),
-  );
+  if (coversDnsPods(policy, rule) === "yes") return "yes";
+  const mayNameDns =
+    hasEntity(rule, "host") || namesOtherObjects(rule) || coversAddress(rule, NODE_LOCAL_DNS);
+  return mayNameDns ? "perhaps" : "no";
 }
 
 /** To Cilium, the API server is a node if it runs in the cluster, and otherwise a part of the world. */
 function namesApiServer(policy: Policy, rule: unknown, addresses: readonly string[] = []): Allowed {
-  return answer(
-    hasAnyPeer(policy, rule, "to") ||
-      hasEntity(rule, "all", "cluster", "kube-apiserver") ||
-      addresses.some((address) => coversAddress(rule, address)),
-    hasEntity(rule, "host", "remote-node", "world", "world-ipv4", "world-ipv6") ||
-      namesOtherObjects(rule) ||
-      (addresses.length === 0 && rangesOf(rule).length > 0),
-  );
+  if (hasAnyPeer(policy, rule, "to") || hasEntity(rule, "all", "cluster", "kube-apiserver")) return "yes";
+  if (addresses.some((address) => coversAddress(rule, address))) return "yes";
+  const namesNodesOrWorld = hasEntity(rule, "host", "remote-node", "world", "world-ipv4", "world-ipv6");
+  const mayCoverUnknownAddress = addresses.length === 0 && rangesOf(rule).length > 0;
+  return namesNodesOrWorld || namesOtherObjects(rule) || mayCoverUnknownAddress ? "perhaps" : "no";
 }
 
 /** Returns true if the rule's peers are defined by objects that this program does not read. */

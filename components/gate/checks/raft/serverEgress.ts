@@ -9,7 +9,7 @@ import {
   type Policy,
 } from "../../../cluster/networkPolicies.ts";
 import { RAFT_PORTS } from "../../../cluster/raftPolicyObjects.ts";
-import { covers, hasAnyPeer, peerMatches, portsOf } from "../../read/raft/readPolicies.ts";
+import { covers, hasAnyPeer, peerMatches, portsOf, type PortRange } from "../../read/raft/readPolicies.ts";
 
 /** The answer is "perhaps" if it depends on addresses, on the names of ports, or on the CNI. */
 export type Allowed = "yes" | "perhaps" | "no";
@@ -36,73 +36,79 @@ export function allowsEgress(
   destination: Destination,
   apiPort: number | undefined,
 ): Allowed {
-  const answers = policies.flatMap((policy) =>
-    allowRules(policy, pod, "egress").map((rule) => {
-      const parts =
-        destination === "DNS"
-          ? [coversDnsPort(policy, rule), coversDnsPods(policy, rule)]
-          : [coversApiPort(policy, rule, apiPort), coversApiServer(policy, rule)];
-      return parts.includes("no") ? "no" : answer(!parts.includes("perhaps"), true);
-    }),
+  const isRestricted = policies.some((policy) => isolates(policy, pod, "egress"));
+  if (!isRestricted) return "yes";
+  const coversDestination = (policy: Policy, rule: unknown): Allowed =>
+    destination === "DNS"
+      ? allOf([coversDnsPort(policy, rule), coversDnsPods(policy, rule)])
+      : allOf([coversApiPort(policy, rule, apiPort), coversApiServer(policy, rule)]);
+  return anyOf(
+    policies.flatMap((policy) =>
+      allowRules(policy, pod, "egress").map((rule) => coversDestination(policy, rule)),
+    ),
   );
-  const isAllowed = answers.includes("yes") || !policies.some((one) => isolates(one, pod, "egress"));
-  return answer(isAllowed, answers.includes("perhaps"));
 }
 
-export function answer(isCertain: boolean, isPossible: boolean): Allowed {
-  if (isCertain) return "yes";
-  return isPossible ? "perhaps" : "no";
+/** Combines conditions that must all hold, such as the ports and the peers of one rule. */
+export function allOf(answers: readonly Allowed[]): Allowed {
+  if (answers.includes("no")) return "no";
+  return answers.includes("perhaps") ? "perhaps" : "yes";
+}
+
+/** Combines alternatives, such as the rules of a policy. */
+export function anyOf(answers: readonly Allowed[]): Allowed {
+  if (answers.includes("yes")) return "yes";
+  return answers.includes("perhaps") ? "perhaps" : "no";
 }
 
 export function coversDnsPort(policy: Policy, rule: unknown): Allowed {
   const ports = portsOf(policy, rule, "UDP");
-  return answer(
-    ports.some((one) => covers(one, 53)),
-    ports.some((one) => one.name !== undefined || DNS_PORTS.some((port) => covers(one, port))),
-  );
+  if (ports.some((range) => covers(range, 53))) return "yes";
+  const hasOtherDnsPort = ports.some((range) => DNS_PORTS.some((port) => covers(range, port)));
+  return hasOtherDnsPort || ports.some(isNamedPort) ? "perhaps" : "no";
 }
 
 export function coversDnsPods(policy: Policy, rule: unknown): Allowed {
   if (hasAnyPeer(policy, rule, "to")) return "yes";
-  if (policy.kind !== "NetworkPolicy")
-    return answer(
-      hasEntity(rule, "all", "cluster") ||
-        listAt(rule, "toEndpoints").some(
-          (one) => leavesNamespace(policy, one) && endpointMatches(one, USUAL_DNS),
-        ),
-      Object.keys(rule ?? {}).length > 0,
-    );
-  const peers = listAt(rule, "to").filter(isOutsideNamespace);
-  return answer(
-    peers.some((peer) => peerMatches(peer, USUAL_DNS)),
-    peers.length > 0,
+  if (policy.kind === "NetworkPolicy") {
+    const outsidePeers = listAt(rule, "to").filter(isOutsideNamespace);
+    if (outsidePeers.some((peer) => peerMatches(peer, USUAL_DNS))) return "yes";
+    return outsidePeers.length > 0 ? "perhaps" : "no";
+  }
+  const selectsUsualDns = listAt(rule, "toEndpoints").some(
+    (selector) => leavesNamespace(policy, selector) && endpointMatches(selector, USUAL_DNS),
   );
+  if (selectsUsualDns || hasEntity(rule, "all", "cluster")) return "yes";
+  const isEmptyRule = Object.keys(rule ?? {}).length === 0;
+  return isEmptyRule ? "no" : "perhaps";
 }
 
 export function coversApiPort(policy: Policy, rule: unknown, apiPort: number | undefined): Allowed {
   const ports = portsOf(policy, rule, "TCP");
-  const hasName = ports.some(({ name }) => name !== undefined);
-  if (apiPort !== undefined)
-    return answer(
-      ports.some((one) => covers(one, apiPort)),
-      hasName,
-    );
-  const otherUses: readonly number[] = [53, ...RAFT_PORTS];
-  return answer(
-    ports.some((one) => covers(one, 443) && covers(one, 65535)),
-    ports.some(({ first }) => !otherUses.includes(first)) ||
-      ports.some(({ first, last }) => last > first + 1),
-  );
+  if (apiPort === undefined) return anyOf(ports.map(coversUnknownApiPort));
+  if (ports.some((range) => covers(range, apiPort))) return "yes";
+  return ports.some(isNamedPort) ? "perhaps" : "no";
+}
+
+/** An API server listens on port 443 or a higher one, and not on a port of DNS or Raft. */
+function coversUnknownApiPort(range: PortRange): Allowed {
+  if (covers(range, 443) && covers(range, 65535)) return "yes";
+  const portsOfOthers: readonly number[] = [53, ...RAFT_PORTS];
+  const isOnlyForOthers = portsOfOthers.includes(range.first) && range.last <= range.first + 1;
+  return isOnlyForOthers ? "no" : "perhaps";
 }
 
 /** The API server is on a node's network or outside the cluster, so a selector of pods rarely matches it. */
 function coversApiServer(policy: Policy, rule: unknown): Allowed {
   if (hasAnyPeer(policy, rule, "to")) return "yes";
-  if (policy.kind === "NetworkPolicy") return answer(false, listAt(rule, "to").some(isOutsideNamespace));
-  return answer(
-    hasEntity(rule, "all", "kube-apiserver"),
-    Object.keys(rule ?? {}).some((key) => key !== "toEndpoints" && key !== "toPorts"),
-  );
+  if (policy.kind === "NetworkPolicy") return listAt(rule, "to").some(isOutsideNamespace) ? "perhaps" : "no";
+  if (hasEntity(rule, "all", "kube-apiserver")) return "yes";
+  const namesOnlyPods = Object.keys(rule ?? {}).every((key) => key === "toEndpoints" || key === "toPorts");
+  return namesOnlyPods ? "no" : "perhaps";
+}
+
+function isNamedPort({ name }: PortRange): boolean {
+  return name !== undefined;
 }
 
 function isOutsideNamespace(peer: unknown): boolean {

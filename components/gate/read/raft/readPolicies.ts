@@ -37,8 +37,11 @@ export interface PolicySubjects extends ApiEndpoints {
   readonly isOldCilium?: boolean | undefined;
 }
 
+type Pods = Pick<PolicySubjects, "servers" | "probe">;
+type CiliumPolicies = Observed<readonly PolicyView[] | undefined>;
+
 /**
- * Starts reading the network policies.
+ * Starts reading the network policies. Each part of the result is a promise, so that all reads run at the same time.
  * @param labels the labels of the server's pod template
  */
 export function readPolicies(
@@ -47,47 +50,76 @@ export function readPolicies(
   space: Promise<Observed<unknown>>,
   labels: Promise<Readonly<Record<string, string>>>,
 ) {
-  const { namespace, release, replicas } = reader.config;
-  const pods = Promise.all([set, space, labels]).then(([one, own, podLabels]) => {
-    const namespaceLabels = labelsAt(valueOr(own, undefined), "metadata", "labels");
-    const found = templateIdentity(valueOr(one, undefined), namespace, namespaceLabels);
-    const template = { ...found, name: release, labels: podLabels };
-    return { servers: serverIdentities(template, replicas), probe: probeIdentity(template) };
-  });
-  const views = async (policies: readonly Policy[] = []) => {
-    const { servers } = await pods;
-    return policies.map((policy) => policyView(policy, servers));
-  };
-  const ciliumPolicies = reader.read("the CiliumNetworkPolicies", async (kube) => {
-    const [own, wide = []] = await Promise.all([
-      listPolicies(kube, "CiliumNetworkPolicy", namespace),
-      listPolicies(kube, "CiliumClusterwideNetworkPolicy", namespace),
-    ]);
-    return own && views([...own, ...wide]);
-  });
-  const isOldCilium = ciliumPolicies.then(async (found) =>
-    valueOr(found, undefined)?.some((policy) => policy.isolates.length > 0)
-      ? valueOr(
-          await reader.read("Cilium's fields", (kube) => dropsSwitch(kube, namespace, release)),
-          undefined,
-        )
-      : undefined,
-  );
+  const pods = Promise.all([set, space, labels]).then((found) => identifyPods(reader.config, ...found));
+  const ciliumPolicies = readCiliumPolicies(reader, pods);
   return {
-    policies: reader.read("the NetworkPolicies", async (kube) =>
-      views(await listPolicies(kube, "NetworkPolicy", namespace)),
-    ),
+    policies: readNetworkPolicies(reader, pods),
     ciliumPolicies,
-    policySubjects: reader
-      .read("the API server's endpoints", readApiEndpoints)
-      .then(async (api) =>
-        known<PolicySubjects>({ ...(await pods), ...valueOr(api, {}), isOldCilium: await isOldCilium }),
-      ),
+    policySubjects: readSubjects(reader, pods, ciliumPolicies),
   };
 }
 
+/** Returns the labels and other properties by which a policy can select each server and the probe pods. */
+function identifyPods(
+  { namespace, release, replicas }: Reader["config"],
+  set: Observed<unknown>,
+  space: Observed<unknown>,
+  labels: Readonly<Record<string, string>>,
+): Pods {
+  const namespaceLabels = labelsAt(valueOr(space, undefined), "metadata", "labels");
+  const identity = templateIdentity(valueOr(set, undefined), namespace, namespaceLabels);
+  const template = { ...identity, name: release, labels };
+  return { servers: serverIdentities(template, replicas), probe: probeIdentity(template) };
+}
+
+function readNetworkPolicies(reader: Reader, pods: Promise<Pods>): Promise<Observed<readonly PolicyView[]>> {
+  return reader.read("the NetworkPolicies", async (kube) => {
+    const policies = (await listPolicies(kube, "NetworkPolicy", reader.config.namespace)) ?? [];
+    const { servers } = await pods;
+    return policies.map((policy) => policyView(policy, servers));
+  });
+}
+
+/** The value is undefined if the cluster has no Cilium. */
+function readCiliumPolicies(reader: Reader, pods: Promise<Pods>): Promise<CiliumPolicies> {
+  const { namespace } = reader.config;
+  return reader.read("the CiliumNetworkPolicies", async (kube) => {
+    const [namespaced, clusterWide = []] = await Promise.all([
+      listPolicies(kube, "CiliumNetworkPolicy", namespace),
+      listPolicies(kube, "CiliumClusterwideNetworkPolicy", namespace),
+    ]);
+    if (namespaced === undefined) return undefined;
+    const { servers } = await pods;
+    return [...namespaced, ...clusterWide].map((policy) => policyView(policy, servers));
+  });
+}
+
+async function readSubjects(
+  reader: Reader,
+  pods: Promise<Pods>,
+  ciliumPolicies: Promise<CiliumPolicies>,
+): Promise<Observed<PolicySubjects>> {
+  const [identities, endpoints, isOldCilium] = await Promise.all([
+    pods,
+    reader.read("the API server's endpoints", readApiEndpoints),
+    ciliumPolicies.then((policies) => readIsOldCilium(reader, policies)),
+  ]);
+  return known({ ...identities, ...valueOr(endpoints, {}), isOldCilium });
+}
+
+/** Returns undefined if no Cilium policy isolates the servers, or if the dry run gives no answer. */
+async function readIsOldCilium(reader: Reader, ciliumPolicies: CiliumPolicies): Promise<boolean | undefined> {
+  const { namespace, release } = reader.config;
+  const policies = valueOr(ciliumPolicies, undefined) ?? [];
+  if (!policies.some((policy) => policy.isolates.length > 0)) return undefined;
+  const dropped = await reader.read("Cilium's fields", (kube) =>
+    dropsEnableDefaultDeny(kube, namespace, release),
+  );
+  return valueOr(dropped, undefined);
+}
+
 /** Returns true if the API server drops enableDefaultDeny in a dry run. The Roles do not allow reading the CRD. */
-async function dropsSwitch(
+async function dropsEnableDefaultDeny(
   kube: KubeReader,
   namespace: string,
   release: string,
@@ -100,10 +132,10 @@ async function dropsSwitch(
 
 function policyView(policy: Policy, servers: readonly PodIdentity[]): PolicyView {
   const isolated = DIRECTIONS.filter((direction) => servers.every((pod) => isolates(policy, pod, direction)));
+  const isOpenBetweenAll = (direction: Direction, port: number): boolean =>
+    servers.every((pod) => servers.every((peer) => allowsPeer(policy, pod, direction, peer, port)));
   const allows = DIRECTIONS.flatMap((direction) =>
-    RAFT_PORTS.filter((port) =>
-      servers.every((pod) => servers.every((peer) => allowsPeer(policy, pod, direction, peer, port))),
-    ).map((port) => `${direction} ${port}`),
+    RAFT_PORTS.filter((port) => isOpenBetweenAll(direction, port)).map((port) => `${direction} ${port}`),
   );
   return { ...policy, specs: withShortTexts(policy.specs), isolates: isolated, allows };
 }
