@@ -1,5 +1,6 @@
 // The CAs for an API server whose kubeconfig names none. kubectl then trusts the system's CAs, while Node would trust only
-// its own list. The locations are those of Go's crypto/x509 (root_linux.go and root_unix.go).
+// its own list. The locations are those of Go's crypto/x509 (root_linux.go and root_unix.go). On Linux,
+// tls.getCACertificates("system") finds fewer: it stops at a damaged certificate, and takes SSL_CERT_DIR for one folder.
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import * as tls from "node:tls";
