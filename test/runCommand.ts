@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { signalGroup } from "../components/local/signalGroup.ts";
 import { countOf, type Count } from "./mochaCount.ts";
 import { quickStartEnv } from "./quickStart.ts";
 
@@ -35,25 +36,18 @@ export function runCommand(command: readonly string[], options: RunOptions): Pro
       if (live) process.stdout.write(text);
     });
 
-  const signalGroup = (signal: NodeJS.Signals): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, signal);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-    }
-  };
   let killing: NodeJS.Timeout | undefined;
   const end = (): void => {
-    signalGroup("SIGTERM");
+    signalGroup(child, "SIGTERM");
     killing = setTimeout(() => {
-      signalGroup("SIGKILL");
+      signalGroup(child, "SIGKILL");
       // A process that has left the group may still hold the pipes open.
       for (const stream of streams) stream.destroy();
     }, graceMs);
   };
   // The terminal's Ctrl-C does not reach another process group.
   const passOn = (signal: NodeJS.Signals): void => {
-    signalGroup(signal);
+    signalGroup(child, signal);
     process.kill(process.pid, signal);
   };
   for (const signal of SIGNALS) process.once(signal, passOn);

@@ -1,4 +1,4 @@
-import { matchesWildcard } from "../cluster/kyvernoWildcard.ts";
+import { matchesWildcard } from "../text/wildcard.ts";
 import { refusal } from "../run/landRefusal.ts";
 import { substituted } from "./releaseDocument.ts";
 import { documentIndex, plain, valueAt, yamlFile } from "./yamlFile.ts";

@@ -2,16 +2,14 @@
  * Helpers that read fields from untrusted JSON. They never throw: a field of an unexpected type is treated as
  * absent.
  */
+import { isMap } from "../config/isMap.ts";
+
+export { isMap };
 
 const MAX_ITEMS = 5000;
 const MAX_TEXT = 1000;
 
 type Path = readonly (string | number)[];
-
-/** Returns true for an object that is not an array. */
-export function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
 
 export function at(value: unknown, ...path: Path): unknown {
   let node = value;

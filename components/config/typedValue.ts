@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { bareSchema } from "./configPath.ts";
+import { isMap } from "./isMap.ts";
 
 /**
  * Converts a config value to the type that the schema expects for its key. This is needed in both directions:
@@ -54,8 +55,4 @@ function fromText(text: string): unknown {
   } catch {
     return text;
   }
-}
-
-function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -3,7 +3,7 @@
 import {
   configBlocks,
   field,
-  isMap,
+  isPlainMap,
   type ServerConfig,
 } from "../../components/openbao/config/configBlocks.ts";
 import { configMap } from "../../components/openbao/config/mergedConfig.ts";
@@ -72,7 +72,7 @@ export function likeServerConfig(
       throw new Error(
         `audit device ${at + 1} is not of type file, socket or http, or its path has unusual characters`,
       );
-    const { lines, left } = filterFields(isMap(options) ? options : {}, AUDIT, ["file_path"]);
+    const { lines, left } = filterFields(isPlainMap(options) ? options : {}, AUDIT, ["file_path"]);
     // OpenBao expects the value of each audit option to be a string, so add quotes.
     const texts = lines.map((line) => line.replace(/= (\w+)$/, '= "$1"'));
     return { left, block: block(`audit "${type}" "${path}"`, block("options", [...target, ...texts])) };

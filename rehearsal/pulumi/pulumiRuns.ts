@@ -1,5 +1,6 @@
 import type { ChildProcess } from "node:child_process";
 import { descendants } from "../tools/processTable.ts";
+import { signalGroup } from "../../components/local/signalGroup.ts";
 
 /**
  * The Pulumi processes that are running now. Each has its own process group, so Ctrl-C in the terminal does
@@ -52,15 +53,6 @@ export async function endRuns(graceMs: number, hurry: () => boolean = () => fals
 function waitForExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
   return new Promise((resolve) => child.once("exit", () => resolve()).once("error", () => resolve()));
-}
-
-export function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
-  if (child.pid === undefined) return;
-  try {
-    process.kill(-child.pid, signal);
-  } catch {
-    // The process has already exited.
-  }
 }
 
 /**

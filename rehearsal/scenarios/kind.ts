@@ -12,7 +12,7 @@ import { takeLock } from "../tools/lock.ts";
 import type { MissingItem } from "../tools/tools.ts";
 import { dockerLack, kindFailure } from "./kindErrors.ts";
 import { waitFor } from "../cluster/waitFor.ts";
-import { signalGroup } from "../pulumi/pulumiRuns.ts";
+import { signalGroup } from "../../components/local/signalGroup.ts";
 
 /**
  * This name differs from the one in kind.yaml, so that a cluster that the user created from that file is

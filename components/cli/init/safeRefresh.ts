@@ -2,6 +2,7 @@
 // early what the operator does periodically anyway, and must not create a credential.
 import { at, booleanAt, listAt, nameOf, textAt, timeOf } from "../../cluster/fields.ts";
 import { namespaceOf } from "./listVisible.ts";
+import { parseGoDurationMs } from "../../text/goDuration.ts";
 
 /** A SecretStore or ClusterSecretStore with the provider `vault` or `openBao`, which have these fields in common. */
 export interface Store {
@@ -21,7 +22,6 @@ const ISSUING_PATH =
 /** The template functions whose result differs at each refresh. */
 const GENERATING_FUNCTION =
   /(?<![\w.$"-])(?:(?:rand|gen)[A-Z]\w*|uuidv4|shuffle|bcrypt|htpasswd|encryptAES|now|\w*emToPkcs12\w*)\b/;
-const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 /** How late a refresh may be, because of the operator's queue or this machine's clock. */
 const LATE_MS = 3_600_000;
 
@@ -79,7 +79,7 @@ function isSynced(secret: unknown): boolean {
  */
 function refreshesPeriodically(secret: unknown): boolean {
   const spec = at(secret, "spec");
-  const intervalMs = durationMs(textAt(spec, "refreshInterval") ?? "1h");
+  const intervalMs = parseGoDurationMs(textAt(spec, "refreshInterval") ?? "1h") ?? 0;
   const refreshedAt = timeOf(textAt(secret, "status", "refreshTime"));
   const isOverdue = refreshedAt !== undefined && Date.now() > refreshedAt + intervalMs + LATE_MS;
   return (
@@ -89,11 +89,6 @@ function refreshesPeriodically(secret: unknown): boolean {
     at(spec, "syncWindows") === undefined &&
     booleanAt(spec, "target", "immutable") !== true
   );
-}
-
-function durationMs(text: string): number {
-  const parts = text.startsWith("-") ? [] : [...text.matchAll(/([\d.]+)([a-z]+)/g)];
-  return parts.reduce((sum, [, count, unit = ""]) => sum + Number(count) * (UNIT_MS[unit] ?? 0), 0);
 }
 
 function generatesCredential(item: unknown, { isKvV1, mount }: Store): boolean {

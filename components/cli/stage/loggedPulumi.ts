@@ -9,6 +9,7 @@ import { pulumiEnvironment } from "../askPulumi.ts";
 import type { Progress } from "./progress.ts";
 import { removeEvents, STEP_EVENTS } from "../../run/stepEvents.ts";
 import { createIgnoredFolder } from "../../local/gitIgnore.ts";
+import { signalGroup } from "../../local/signalGroup.ts";
 
 type Env = Readonly<Record<string, string>>;
 
@@ -75,15 +76,6 @@ function declineSuspension(): void {
   process.stderr.write(
     "\nCtrl-Z does not pause this run. To interrupt it, press Ctrl-C.\nIf your shell shows its prompt, type fg first.\n",
   );
-}
-
-/** Signals the whole process group, as a terminal does, because `pulumi` may be a wrapper script. */
-function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, signal);
-  } catch {
-    // Pulumi has just ended.
-  }
 }
 
 /** Runs `pulumi`, and copies its output to the screen. Pulumi itself would be killed by writing to a closed pipe. */

@@ -1,4 +1,4 @@
-import { isMap, parsedConfig, type ServerConfig } from "./configBlocks.ts";
+import { isPlainMap, parsedConfig, type ServerConfig } from "./configBlocks.ts";
 import { raftConfig } from "./raftConfig.ts";
 import type { RaftConfigOptions } from "./retryJoin.ts";
 import { serverConfigError } from "./serverConfig.ts";
@@ -34,7 +34,7 @@ export function chartConfig(
   if (typeof config === "string") return config;
   // The API server and the chart sort the keys of a map, but a file in Git keeps their order. Sort them here,
   // so that both sources produce the same text.
-  const text = `${JSON.stringify(config, (_, value: unknown) => (isMap(value) ? sortKeys(value) : value), 2)}\n`;
+  const text = `${JSON.stringify(config, (_, value: unknown) => (isPlainMap(value) ? sortKeys(value) : value), 2)}\n`;
   if (!text.includes("{{")) return text;
   throw serverConfigError(
     'the config is a map with "{{" in it. For Raft, the chart converts the map to text, and Helm would then evaluate the braces as a template',

@@ -81,8 +81,8 @@ export function field(fields: Readonly<Record<string, unknown>>, name: string): 
   return Object.entries(fields).find(([key]) => key.toLowerCase() === name)?.[1];
 }
 
-/** True for a plain map. */
-export function isMap(value: unknown): value is Record<string, unknown> {
+/** Returns true for a map of the config. Unlike `isMap`, it rejects the instance of a class, such as a `Templated` value. */
+export function isPlainMap(value: unknown): value is Record<string, unknown> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
@@ -125,7 +125,8 @@ function flattenBlocks(
   }
   const fields = plainMap(value, `"${where}"`);
   const entries = Object.entries(fields);
-  const nested = entries.length > 0 && entries.every(([, inner]) => isMap(inner) || Array.isArray(inner));
+  const nested =
+    entries.length > 0 && entries.every(([, inner]) => isPlainMap(inner) || Array.isArray(inner));
   if (depth === 0 || !nested) return [{ labels, fields, where }];
   return entries.flatMap(([label, inner]) =>
     flattenBlocks(inner, [...labels, label], depth - 1, `${where}.${label}`),
@@ -133,7 +134,7 @@ function flattenBlocks(
 }
 
 function plainMap(value: unknown, what: string): Record<string, unknown> {
-  if (isMap(value)) return value;
+  if (isPlainMap(value)) return value;
   throw new ServerConfigError(
     `OpenBao's server config: ${what} is ${Array.isArray(value) ? "a list" : `of type ${typeof value}`}, and must be a map. ` +
       "Correct it in the Helm values of the release",

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { isMap } from "./configBlocks.ts";
+import { isPlainMap } from "./configBlocks.ts";
 import { ServerConfigError } from "./hclTokens.ts";
 import { withSealStanza, type SealStanza } from "./sealStanza.ts";
 import { haRaftConfig } from "./targetValues.ts";
@@ -56,7 +56,7 @@ function sealEdits(values: object, seal: SealStanza): ValuesEdit[] {
 
 function mergeEdits(values: unknown, extra: unknown, path: Path): ValuesEdit[] {
   const own = at(values, ...path);
-  if (isMap(extra) && (isMap(own) || Object.keys(extra).length > 0))
+  if (isPlainMap(extra) && (isPlainMap(own) || Object.keys(extra).length > 0))
     return Object.entries(extra).flatMap(([key, value]) => mergeEdits(values, value, [...path, key]));
   if (isDeepStrictEqual(own, extra)) return [];
   if (!Array.isArray(extra) || !Array.isArray(own)) return [{ path, value: extra }];

@@ -2,7 +2,7 @@
 // by their formats.
 import { parse } from "yaml";
 import { formatConfigPath } from "../../config/configPath.ts";
-import { isMap, type ServerConfig } from "./configBlocks.ts";
+import { isPlainMap, type ServerConfig } from "./configBlocks.ts";
 import type { HardenedValues } from "./hardenedValues.ts";
 import { containsCredential } from "./targetValues.ts";
 import { pathOf, VALUES } from "../../chart/values.ts";
@@ -14,25 +14,48 @@ interface Found {
   readonly text: string;
 }
 
-/** A bare "key" or "secretKey" is not included, because in Helm values it names a key of a Secret. */
-const NAME =
-  /(?:token|password|passphrase|client_?secret|secret_(?:key|id)|(?:access|api|private|seal|current|previous)_?key|(?<![a-z])pin)/
-    .source;
-const CREDENTIAL_NAME = new RegExp(`${NAME}$`, "i");
-/** A value that the server, a shell, a template or a secret injector replaces with the credential. */
-const REFERENCE = /(?:(?:env|file):\/\/|\$[({A-Z]|\{\{|<path:|ref\+|vault:|bao:)/.source;
-const IS_REFERENCE = new RegExp(`^${REFERENCE}`);
+/** Returns the source of a pattern that matches any of these. */
+const anyOf = (...patterns: readonly RegExp[]): string =>
+  `(?:${patterns.map(({ source }) => source).join("|")})`;
 
-/** An OpenBao token, a private key, the manifest of a Secret, a password in a URL, and an assignment in HCL, JSON or a command. */
-const FORMATS: readonly RegExp[] = [
-  /(?<![-\w.])(?:hv[sbr]\.[-\w]{20,}|[sbr]\.(?=[-\w]*[A-Z])[-\w]{24,})/g,
-  /^kind: Secret$.*?^(?:data|stringData):\s+[-\w.]+: (?!["']?[{$<])\S+/gms,
-  /PRIVATE KEY-----[^-]+/g,
-  new RegExp(`://[^/\\s":]*:(?!${REFERENCE})[^/\\s"]+@`, "g"),
-  new RegExp(`${NAME}(?:"?\\s*[=:]\\s*["']|=)(?!${REFERENCE}|true\\b|false\\b)[^\\s"'\`]+`, "gi"),
-];
+/** The end of a credential's name. A bare "key" or "secretKey" is none, because in Helm values it names a key of a Secret. */
+const NAME = anyOf(
+  /token|password|passphrase/,
+  /client_?secret|secret_key|secret_id/,
+  /(?:access|api|private|seal|current|previous)_?key/,
+  /(?<![a-z])pin/,
+);
+/** The start of a value that something replaces with the credential. */
+const REFERENCE = anyOf(
+  /env:\/\/|file:\/\//, // the server
+  /\$[({A-Z]/, // a shell or Kubernetes
+  /\{\{/, // a template
+  /<path:|ref\+|vault:|bao:/, // a secret injector
+);
+const CREDENTIAL_NAME = new RegExp(`${NAME}$`, "i");
+const STARTS_WITH_REFERENCE = new RegExp(`^${REFERENCE}`);
+/** Matches `token = "env://SEAL_TOKEN"` in a seal stanza, and captures the variable. */
+const CREDENTIAL_FROM_VARIABLE = new RegExp(`${NAME}"?\\s*=\\s*"env://(\\w+)`, "gi");
+
+/** Matches `hvs.…`, and the shorter form `s.…` if it has a capital letter. */
+const OPENBAO_TOKEN = /(?<![-\w.])(?:hv[sbr]\.[-\w]{20,}|[sbr]\.(?=[-\w]*[A-Z])[-\w]{24,})/g;
+/** Matches the manifest of a Secret up to its first value, unless that value is a placeholder. */
+const SECRET_MANIFEST = /^kind: Secret$.*?^(?:data|stringData):\s+[-\w.]+: (?!["']?[{$<])\S+/gms;
+const PRIVATE_KEY = /PRIVATE KEY-----[^-]+/g;
+/** Matches `://user:password@`. */
+const PASSWORD_IN_URL = new RegExp(`://[^/\\s":]*:(?!${REFERENCE})[^/\\s"]+@`, "g");
+
+/** What is between a name and its value: `= "` in HCL, `": "` in JSON, or `=` in a command. */
+const ASSIGNS = anyOf(/"?\s*[=:]\s*["']/, /=/);
+const LITERAL_VALUE = `(?!${REFERENCE}|true\\b|false\\b)[^\\s"'\`]+`;
+const CREDENTIAL_ASSIGNMENT = new RegExp(NAME + ASSIGNS + LITERAL_VALUE, "gi");
+
+/** The credentials that can be recognised within any text. */
+const FORMATS = [OPENBAO_TOKEN, SECRET_MANIFEST, PRIVATE_KEY, PASSWORD_IN_URL, CREDENTIAL_ASSIGNMENT];
+
 /** An unseal key or the key of a static seal, in hex or base64. */
 const KEY = /^(?:[0-9a-fA-F]{64}|[A-Za-z0-9+/]{43}=)$/;
+/** The name of a value that looks like such a key, but is none. */
 const DIGEST_NAME = /checksum|digest|hash|sha|(?:\b|_)id$/i;
 
 export const USE_A_SECRET = `Put the credential into a Secret, and refer to that Secret in harden.seal.values, with ${VALUES.extraSecretEnvironmentVars} or a volume`;
@@ -64,12 +87,14 @@ export function fileHasCredential(text: string, stanza = ""): boolean {
   } catch {
     // The text is not YAML, or its aliases form a circle, so it is searched as it is.
   }
-  const keys = [VALUES.standaloneConfig, VALUES.raftConfig].map((name) => pathOf(name).at(-1)!);
-  const configs = leavesOf(values, []).filter(
-    ({ path }) => path.length === 0 || keys.some((key) => path.includes(key)),
-  );
+  const configKeys = [VALUES.standaloneConfig, VALUES.raftConfig].map((name) => pathOf(name).at(-1)!);
+  // A file that is one text, and no map of values, is a seal stanza.
+  const isServerConfig = ({ path }: Found): boolean =>
+    path.length === 0 || configKeys.some((key) => path.includes(key));
+  const serverConfigs = leavesOf(values, []).filter(isServerConfig);
   return (
-    credentialsIn([text, values], stanza).length > 0 || configs.some((one) => containsCredential(one.text))
+    credentialsIn([text, values], stanza).length > 0 ||
+    serverConfigs.some((one) => containsCredential(one.text))
   );
 }
 
@@ -80,12 +105,13 @@ export function valueHasCredential(path: Path, value: unknown): boolean {
 }
 
 function credentialsIn(values: unknown, stanza = ""): Found[] {
-  const references = stanza.matchAll(new RegExp(`${NAME}"?\\s*=\\s*"env://(\\w+)`, "gi"));
-  const variables = [...references].map(([, variable]) => variable);
+  const credentialVariables = [...stanza.matchAll(CREDENTIAL_FROM_VARIABLE)].map(([, variable]) => variable);
   return leavesOf(values, []).flatMap(({ path, text, name, isSecretData }) => {
-    const isNamed = isSecretData || CREDENTIAL_NAME.test(name) || variables.includes(name);
-    const isLiteral = !["", "true", "false"].includes(text) && !IS_REFERENCE.test(text);
-    if ((isNamed && isLiteral) || (KEY.test(text.trim()) && !DIGEST_NAME.test(name))) return [{ path, text }];
+    const isPlaceOfCredential =
+      isSecretData || CREDENTIAL_NAME.test(name) || credentialVariables.includes(name);
+    const isLiteral = !["", "true", "false"].includes(text) && !STARTS_WITH_REFERENCE.test(text);
+    const looksLikeKey = KEY.test(text.trim()) && !DIGEST_NAME.test(name);
+    if ((isPlaceOfCredential && isLiteral) || looksLikeKey) return [{ path, text }];
     return FORMATS.flatMap((format) => text.match(format) ?? []).map((match) => ({ path, text: match }));
   });
 }
@@ -96,17 +122,15 @@ interface Leaf extends Found {
   readonly isSecretData: boolean;
 }
 
+/** Returns every text and number in a tree of values. */
 function leavesOf(value: unknown, path: Path, name = "", isSecretData = false): Leaf[] {
   if (Array.isArray(value)) return value.flatMap((item, at) => leavesOf(item, [...path, at]));
   if (typeof value === "string" || typeof value === "number")
     return [{ path, text: String(value), name, isSecretData }];
-  if (!isMap(value)) return [];
-  return Object.entries(value).flatMap(([key, child]) =>
-    leavesOf(
-      child,
-      [...path, key],
-      key === "value" ? String(value["name"] ?? name) : key,
-      isSecretData || (value["kind"] === "Secret" && ["data", "stringData"].includes(key)),
-    ),
-  );
+  if (!isPlainMap(value)) return [];
+  return Object.entries(value).flatMap(([key, child]) => {
+    const childName = key === "value" ? String(value["name"] ?? name) : key;
+    const beginsSecretData = value["kind"] === "Secret" && ["data", "stringData"].includes(key);
+    return leavesOf(child, [...path, key], childName, isSecretData || beginsSecretData);
+  });
 }

@@ -4,7 +4,7 @@ import {
   type ConfigBlock,
   type ServerConfig,
   field,
-  isMap,
+  isPlainMap,
 } from "./configBlocks.ts";
 import { hclItems, type HclItem } from "./hclBlocks.ts";
 import {
@@ -179,7 +179,7 @@ function withAddresses(value: unknown, addresses: ReadonlyMap<unknown, string>):
   const address = addresses.get(value);
   if (address !== undefined) return { ...(value as object), cluster_address: address };
   if (Array.isArray(value)) return value.map((each) => withAddresses(each, addresses));
-  if (!isMap(value)) return value;
+  if (!isPlainMap(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, each]) => [key, withAddresses(each, addresses)]),
   );

@@ -1,5 +1,5 @@
 import type { TlsConfig } from "../../config/platformConfig.ts";
-import { field, isMap, type ServerConfig } from "./configBlocks.ts";
+import { field, isPlainMap, type ServerConfig } from "./configBlocks.ts";
 import { mixedTls } from "./forwardedListener.ts";
 import { listenerTls, serverConfigError, storageBlock } from "./serverConfig.ts";
 import { headlessService } from "../../chart/objects.ts";
@@ -119,7 +119,7 @@ export function joinHosts(config: ServerConfig): readonly string[] | undefined {
   const block = storageBlock(config);
   if (block.labels[0]!.toLowerCase() !== "raft") return undefined;
   return [field(block.fields, "retry_join") ?? []].flat().map((one) => {
-    if (!isMap(one)) return "?";
+    if (!isPlainMap(one)) return "?";
     if (field(one, AUTO_JOIN) !== undefined) return AUTO_JOIN;
     const address = field(one, "leader_api_addr");
     return (typeof address === "string" && /^https?:\/\/([^/:]+)/.exec(address)?.[1]) || "?";

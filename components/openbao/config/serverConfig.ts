@@ -1,12 +1,19 @@
-import { configBlocks, field, isMap, topLevel, type ConfigBlock, type ServerConfig } from "./configBlocks.ts";
+import {
+  configBlocks,
+  field,
+  isPlainMap,
+  topLevel,
+  type ConfigBlock,
+  type ServerConfig,
+} from "./configBlocks.ts";
 import { Templated } from "./hclLiteral.ts";
 import { ServerConfigError } from "./hclTokens.ts";
 import { docsPath } from "../../config/commands.ts";
 import { sourceKind, SOURCE_KINDS } from "../../sources/sourceKinds.ts";
+import { parseGoDurationMs } from "../../text/goDuration.ts";
 
 /** OpenBao's default http_read_timeout (command/server.go). */
 const DEFAULT_SECONDS = 30;
-const UNITS: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600 };
 
 /**
  * The storage type and path in a server config. `path` is undefined if it is absent or is substituted by Helm
@@ -169,7 +176,7 @@ export function auditDevices(config: ServerConfig): AuditDevice[] {
       );
     }
     const options = field(fields, "options");
-    const filePath = isMap(options) ? options.file_path : undefined;
+    const filePath = isPlainMap(options) ? options.file_path : undefined;
     return { type, path, ...(typeof filePath === "string" ? { file_path: filePath } : {}) };
   });
 }
@@ -269,7 +276,5 @@ export function httpReadTimeout(config: ServerConfig): number {
   const value = field(apiListener(config).fields, "http_read_timeout");
   const text = typeof value === "string" || typeof value === "number" ? String(value) : "";
   if (/^\d+$/.test(text)) return Number(text) || DEFAULT_SECONDS;
-  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return DEFAULT_SECONDS;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)];
-  return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS[unit!]!, 0) || DEFAULT_SECONDS;
+  return (parseGoDurationMs(text) ?? 0) / 1000 || DEFAULT_SECONDS;
 }

@@ -1,4 +1,4 @@
-import { isMap, type ServerConfig } from "./configBlocks.ts";
+import { isPlainMap, type ServerConfig } from "./configBlocks.ts";
 import { hclTokens } from "./hclTokens.ts";
 import { enablesRaft } from "../../chart/modes.ts";
 import { valueIn, VALUES } from "../../chart/values.ts";
@@ -69,5 +69,5 @@ export function singleServerConfig(values: unknown, isRaftNode: boolean): Server
 function configAt(values: unknown, name: string): ServerConfig | undefined {
   const config = valueIn(values, name);
   if (typeof config === "string") return config.trim() === "" ? undefined : config;
-  return isMap(config) ? config : undefined;
+  return isPlainMap(config) ? config : undefined;
 }

@@ -1,5 +1,5 @@
 // Reads from a server config whether, and how, Prometheus can scrape the server.
-import { field, isMap, topLevel, type ServerConfig } from "./configBlocks.ts";
+import { field, isPlainMap, topLevel, type ServerConfig } from "./configBlocks.ts";
 import { tcpListeners } from "./serverConfig.ts";
 import { isTrue } from "./topLevelFlag.ts";
 
@@ -33,7 +33,7 @@ export function metricsSettings(config: ServerConfig): MetricsSettings {
 
 /** In a JSON config, a block can also be written as a list with one map. */
 function blockOf(value: unknown): Record<string, unknown> | undefined {
-  return [value].flat().find(isMap);
+  return [value].flat().find(isPlainMap);
 }
 
 function textOf(block: Record<string, unknown> | undefined, name: string): string | undefined {

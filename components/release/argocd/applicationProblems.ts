@@ -7,6 +7,7 @@ import { ARGO } from "./argoApplications.ts";
 import { sourcesOf, type ServerApplication } from "./serverApplication.ts";
 import { pinSources } from "./syncOperation.ts";
 import { OWNED_VALUES } from "../../chart/modes.ts";
+import { matchesWildcard } from "../../text/wildcard.ts";
 
 /** Names the Helm parameters that set a value of the migration. Parameters take precedence over all values. */
 export function overridingParameters(found: ServerApplication): string[] {
@@ -60,10 +61,5 @@ function selects(window: unknown, application: KubeObject): boolean {
 
 /** A pattern with a character class or with alternatives is assumed to match. */
 function mayMatch(glob: string, name: string): boolean {
-  if (/[[{\\]/.test(glob)) return true;
-  const pattern = glob
-    .replace(/[^\w*?-]/g, "\\$&")
-    .replace(/\*+/g, ".*")
-    .replaceAll("?", ".");
-  return new RegExp(`^${pattern}$`).test(name);
+  return /[[{\\]/.test(glob) || matchesWildcard(glob, name);
 }

@@ -1,4 +1,5 @@
 import type { KubeObject } from "../../cluster/kubeObject.ts";
+import { parseGoDurationMs } from "../../text/goDuration.ts";
 
 /** The fields of a Flux Kustomization that this program reads. */
 export interface Kustomization extends KubeObject {
@@ -74,9 +75,7 @@ export function runSeconds(owner: Kustomization): number {
 
 /** Converts a duration such as `1m30s` to seconds. Returns 0 for any other text. */
 export function durationSeconds(text: string): number {
-  const units: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600 };
-  const parts = [...text.matchAll(/([0-9.]+)(ms|s|m|h)/g)];
-  return parts.reduce((sum, [, number, unit]) => sum + Number(number) * (units[unit ?? ""] ?? 0), 0);
+  return (parseGoDurationMs(text) ?? 0) / 1000;
 }
 
 /** Returns the reason and message of an owner's Ready condition, for an error message. */

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parse } from "yaml";
-import { isMap } from "../../openbao/config/configBlocks.ts";
+import { isPlainMap } from "../../openbao/config/configBlocks.ts";
 import type { HardenedValues } from "../../openbao/config/hardenedValues.ts";
 import { ServerConfigError } from "../../openbao/config/hclTokens.ts";
 import { sealStanza } from "../../openbao/config/sealStanza.ts";
@@ -47,7 +47,7 @@ function valuesIn(file: string): Record<string, unknown> {
   } catch {
     // The parser's error is discarded, because its message quotes the file's text.
   }
-  if (isMap(values)) return values;
+  if (isPlainMap(values)) return values;
   throw new ServerConfigError(`harden.seal.values: "${file}" is not a YAML map of Helm values`);
 }
 

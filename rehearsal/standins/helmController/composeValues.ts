@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { parse } from "yaml";
 import type { ValuesReference } from "./helmRelease.ts";
+import { isMap } from "../../../components/config/isMap.ts";
 
 export type Values = Record<string, unknown>;
 
@@ -9,9 +10,6 @@ export type ReadData = (
   kind: ValuesReference["kind"],
   name: string,
 ) => Promise<Record<string, string> | undefined>;
-
-const isMap = (value: unknown): value is Values =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 
 /**
  * Merges two sets of Helm values. Maps are merged recursively. Any other value in `over`, including null,

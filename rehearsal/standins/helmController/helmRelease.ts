@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { parseGoDurationMs } from "../../../components/text/goDuration.ts";
 
 /** The group, version and plural of Flux's HelmRelease. */
 export const helmReleaseApi = {
@@ -167,17 +168,12 @@ export function targetChanged(release: HelmRelease, status: HelmReleaseStatus, c
   return String(now) !== String([latest.namespace, latest.name, latest.chartName]);
 }
 
-const unitMs: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-
 /** Milliseconds of a Go-style duration such as `1h30m`. @throws when the text is not one. */
 export function durationMs(text: string): number {
-  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) {
+  const ms = parseGoDurationMs(text);
+  if (ms === undefined)
     throw new Error(`found duration "${text}", expected numbers with units such as "10m" or "1h30m"`);
-  }
-  return [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)].reduce(
-    (sum, [, amount, unit]) => sum + Number(amount) * (unitMs[unit ?? ""] ?? 0),
-    0,
-  );
+  return ms;
 }
 
 /**
