@@ -26,7 +26,7 @@ import { readPeerLogs } from "./readPeerLogs.ts";
 import { readRevisions } from "./readRevisions.ts";
 import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers.ts";
 import type { MigrationState } from "../../../run/state/migrationState.ts";
-import { migrationIn } from "../../derived/progress.ts";
+import { deriveState } from "../../../run/state/deriveState.ts";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
@@ -80,7 +80,7 @@ export function readSymptoms(
         const root = valueOr(next, undefined)?.volumeRoot;
         return pod !== undefined &&
           root !== undefined &&
-          mayBeOnWrongStore(answers[pod.name], migrationIn({ journal: entries }))
+          mayBeOnWrongStore(answers[pod.name], deriveState(valueOr(entries, [])))
           ? readVolumeStores(reader, search, pod, root)
           : known(undefined);
       },
@@ -94,7 +94,7 @@ export function readSymptoms(
         valueOr(template, undefined),
         valueOr(map, undefined),
         answers,
-        migrationIn({ journal: entries }),
+        deriveState(valueOr(entries, [])),
       )
         ? known([])
         : reader.read("the earlier revisions of the Helm release or StatefulSet", (kube) =>
