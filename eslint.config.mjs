@@ -47,19 +47,6 @@ export default tseslint.config(
       "no-restricted-syntax": ["error", UNTYPED_FACTS, WRITER_CAST],
     },
   },
-  {
-    files: ["components/**/*.ts"],
-    rules: {
-      "@typescript-eslint/no-restricted-imports": [
-        "error",
-        {
-          name: "yaml",
-          importNames: ["stringify"],
-          message: "Use toYaml, which keeps strings such as off as text.",
-        },
-      ],
-    },
-  },
   { files: ["components/access/*.ts"], rules: { "no-restricted-syntax": "off" } },
   ...securityRules,
   stepInputRules,

@@ -76,6 +76,12 @@ const OUTSIDE_THE_CORE = {
   message: "The core must not import the gate, the command line or a single delivery (SECURITY.md).",
 };
 
+const YAML_WRITER = {
+  name: "yaml",
+  importNames: ["stringify"],
+  message: "Use toYaml, which keeps strings such as off as text.",
+};
+
 export const WRITER_CAST = {
   selector: "TSAsExpression > TSTypeReference[typeName.name=/^(KubeClient|OpenBao|ProvenTarget)$/]",
   message: "Only components/access/ makes a value of this type.",
@@ -106,7 +112,7 @@ function rulesFor(path) {
   return {
     "@typescript-eslint/no-restricted-imports": [
       "error",
-      { patterns: isIn(CORE) ? [...patterns, OUTSIDE_THE_CORE] : patterns },
+      { paths: [YAML_WRITER], patterns: isIn(CORE) ? [...patterns, OUTSIDE_THE_CORE] : patterns },
     ],
     "security/no-restricted-write": isIn(WRITERS) ? "off" : "error",
   };

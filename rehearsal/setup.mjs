@@ -28,10 +28,9 @@ function isInstalled() {
   });
 }
 
-function runOrExit(program, args) {
+function succeeds(program, args) {
   // The standard output of `npm pack` must contain only the name of the packed file. Errors still show.
-  const { status } = spawnSync(program, args, { cwd: root, stdio: ["inherit", "ignore", "inherit"] });
-  if (status !== 0) process.exit(status ?? 1);
+  return spawnSync(program, args, { cwd: root, stdio: ["inherit", "ignore", "inherit"] }).status === 0;
 }
 
 refuseWindows();
@@ -40,6 +39,10 @@ if (!isInstalled()) {
   console.error("Installing npm packages (npm ci) ...");
   // These two options override the settings that an outer npm command, such as `npm pack --dry-run`, passes on.
   const complete = ["--include=dev", "--dry-run=false"];
-  runOrExit("npm", ["ci", "--ignore-scripts", ...complete, "--no-audit", "--no-fund", "--loglevel=error"]);
+  if (!succeeds("npm", ["ci", "--ignore-scripts", ...complete, "--no-audit", "--no-fund", "--loglevel=error"])) process.exit(1);
 }
-if (!isBuiltFromSources()) runOrExit(process.execPath, ["package/build/build.ts"]);
+if (!isBuiltFromSources() && !succeeds(process.execPath, ["package/build/build.ts"])) {
+  // Only a package needs the build. After a run with sudo, for example, a checkout's dist/ belongs to root.
+  if (process.env.npm_lifecycle_event === "prepare") process.exit(1);
+  console.error("dist/ could not be built, so the program runs from its sources, which is slower.");
+}

@@ -9,7 +9,7 @@ interface StoredEntry {
 }
 
 /** Matches a difference in a refusal of stage land, such as "Service openbao spec.type (different, by x)". */
-const DRIFT = /(?<object>\w+ [\w.-]+) (?<field>\S+) \((?<how>\w+)/g;
+const DRIFT = /(?<object>\w+ \S+) (?<field>\S+) \((?<how>\w+)/g;
 
 /** Returns an entry with the fields that today's release would have written. */
 export function withTodaysFields<Entry extends StoredEntry>(entry: Entry): Entry {

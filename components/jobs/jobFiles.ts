@@ -9,10 +9,10 @@ export const SCRIPT_FOLDERS = ["jobs", ...SOURCE_KINDS.map(({ folder }) => `sour
   join(PROJECT_ROOT, "components", folder),
 );
 
-/** Returns the path of a Job's script. @throws Error if no folder has it */
+/** Returns the path of a Job's script. @throws Error unless exactly one folder has it */
 export function scriptPath(name: string): string {
-  const path = SCRIPT_FOLDERS.map((folder) => join(folder, name)).find(existsSync);
-  if (path === undefined) throw new Error(`there is no script ${name}; this is a bug`);
+  const [path, other] = SCRIPT_FOLDERS.map((folder) => join(folder, name)).filter(existsSync);
+  if (path === undefined || other !== undefined) throw new Error(`expected one script ${name}; this is a bug`);
   return path;
 }
 

@@ -261,7 +261,7 @@ export function preStopSteps(method: MigrationMethod): StepName[] {
   return stepsInStop("cutover", method, "repeated");
 }
 
-/** Returns, in order, the steps that the process of step stop continues with. Only a migration from file storage has any. */
+/** Returns, in order, the steps that the process of step stop continues with. Only a migration that copies the entries has any. */
 export function outageSteps(method: MigrationMethod): StepName[] {
   return method.copiesEntries ? stepsInStop("cutover", method, "outage") : [];
 }

@@ -8,6 +8,7 @@ import { isPassedStep, followsStop } from "./plan.ts";
 import { Refused, type StepContext } from "./step.ts";
 import { withAbortableWaits } from "./waitGuard.ts";
 import { readState } from "./state/readState.ts";
+import { deriveState } from "./state/deriveState.ts";
 
 /**
  * The environment variable with the path of a file that names the command's process. The command removes the file
@@ -37,9 +38,10 @@ function isUnwatched(): boolean {
 }
 
 async function isInOutage(ctx: StepContext): Promise<boolean> {
-  if ((await readState(ctx)).outage === undefined) return false;
+  const { outage, entries } = await readState(ctx);
+  if (outage === undefined) return false;
   const status = await sealStatusIfUp(ctx.bao(`${ctx.input.release}-0`)).catch(() => undefined);
-  return (await readState(ctx, { stores: status === undefined ? [] : [status] })).outage !== undefined;
+  return deriveState(entries, { stores: status === undefined ? [] : [status] }).outage !== undefined;
 }
 
 function refusal(consequence: string): Refused {

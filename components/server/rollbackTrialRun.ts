@@ -97,7 +97,7 @@ async function planCopy(
     port: pod.port,
     maxEntryBytes: ANY_ENTRY_BYTES,
   };
-  const isOnOldStore = trialConfig(source, { ...server, path: "/scratch/file", isOnOldStore: true, rawStorage: false });
+  const fileConfig = trialConfig(source, { ...server, path: "/scratch/file", isOnFiles: true, rawStorage: false });
   const job = trialBackJob(ctx.input, {
     unsealMethod: pod.unsealMethod,
     trial,
@@ -105,8 +105,8 @@ async function planCopy(
     secretFiles: {
       "start-0.hcl": blankConfig({ ...server, path: "/scratch/source" }),
       "start-1.hcl": trialConfig(source, { ...server, path: "/scratch/raft", rawStorage: true }),
-      "start-2.hcl": isOnOldStore,
-      "start-3.hcl": isOnOldStore,
+      "start-2.hcl": fileConfig,
+      "start-3.hcl": fileConfig,
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}`, COPY_OF: leader === undefined ? "volume" : "snapshot" },
     // Double the size, because the Job's work folder contains two copies of the data.

@@ -12,6 +12,7 @@ import type { RemedyPart } from "../config/remedy.ts";
 import { findPod, isScheduled, readStatefulSet, type ServerPod } from "./serverPods.ts";
 import { isMigrated } from "../run/state/deriveState.ts";
 import { readState } from "../run/state/readState.ts";
+import { recordsOf } from "../cluster/stepRecords.ts";
 
 /** How long a busy server may fail to respond before it is treated as down. */
 export const BUSY_SECONDS = 60;
@@ -41,7 +42,7 @@ export async function readServerState(ctx: StepContext): Promise<ServerState> {
     readStatefulSet(ctx),
     pod,
     pod.then((seen) => (isScheduled(seen) ? readSealStatus(ctx, `${name}-0`) : undefined)),
-    readState(ctx),
+    method.movedBy === undefined ? recordsOf([]) : readState(ctx),
   ]);
   return {
     release,

@@ -9,7 +9,7 @@ import { digestOf, syncFolderOf } from "../openbao/snapshot/snapshotTransfer.ts"
 import { Refused, type Facts, type Observation, type StepContext } from "../run/step.ts";
 import type { MigrationConfig } from "../config/configSchema.ts";
 import { recordsOf } from "../cluster/stepRecords.ts";
-import { resultOf } from "../run/state/readState.ts";
+import { resultOf, readAllAttempts } from "../run/state/readState.ts";
 
 const BACKUP_STEPS = ["backup-file", "snapshot-drill", "snapshot-command"] as const;
 type BackupStep = (typeof BACKUP_STEPS)[number];
@@ -99,12 +99,8 @@ async function assertWritableFolder(folder: string): Promise<void> {
 async function earlierBackup(ctx: StepContext, file: string): Promise<string | undefined> {
   if (!existsSync(file)) return undefined;
   const sha256 = (await stat(file)).isFile() ? await digestOf(file) : "";
-  const history = (await ctx.journal.run())?.entries ?? [];
-  if (
-    recordsOf(history)
-      .step(BACKUP_STEPS)
-      .all.some(({ observed }) => observed.sha256 === sha256)
-  )
+  const { all } = (await readAllAttempts(ctx)).step(BACKUP_STEPS);
+  if (all.some(({ observed }) => observed.sha256 === sha256))
     return sha256;
   throw new Refused(
     `"${file}" exists already, and is not a backup that this program has made of this server. Move it away, or name another file`,

@@ -1,7 +1,7 @@
 // Builds dist/, the files that the program runs from. rehearsal/setup.mjs runs this script if a source has changed.
 // Nothing is minified, and a comment above each piece of code names the source file that it came from.
 import { build, type BuildOptions, type OnResolveResult, type Plugin } from "esbuild";
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { basename, dirname, join, parse, relative, sep } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
@@ -28,6 +28,7 @@ const OPTIONS = {
   // The output must not depend on where a linked node_modules really is.
   preserveSymlinks: true,
   logLevel: "error",
+  write: false,
 } as const satisfies BuildOptions;
 
 /** This module is built as a library, because it only selects exports of the Kubernetes client. */
@@ -104,7 +105,7 @@ function keepSourceFolders(outfile: string): Plugin {
 
 /** Builds a file of the project's own code, and adds the names of the libraries that it loads to `libraries`. */
 async function buildOwnCode(source: string, outfile: string, libraries: Set<string>): Promise<void> {
-  await build({
+  const { outputFiles } = await build({
     ...OPTIONS,
     entryPoints: [source],
     outfile,
@@ -112,6 +113,7 @@ async function buildOwnCode(source: string, outfile: string, libraries: Set<stri
     supported: { "dynamic-import": false },
     plugins: [separateLibraries(outfile, libraries), keepSourceFolders(outfile)],
   });
+  writeBuiltFile(outfile, outputFiles[0]!.contents);
 }
 
 /** Builds one file of a library and the packages that it needs. */
@@ -120,23 +122,35 @@ async function buildLibrary(name: string): Promise<void> {
   const contents = `const library = require(${JSON.stringify(name)});
 module.exports = typeof library.default === "function" ? Object.assign(library.default, library) : library;`;
   const stdin = { contents, resolveDir: PROJECT_ROOT };
-  await build({
+  const { outputFiles } = await build({
     ...OPTIONS,
     stdin,
     outfile: libraryFile(name),
     plugins: [dropUnusedClientFiles],
   });
+  writeBuiltFile(libraryFile(name), outputFiles[0]!.contents);
 }
 
-function writeBuiltFile(file: string, text: string): void {
+const written = new Set<string>();
+
+/** Replaces a file in one rename, because a run may be loading it, and another build may be writing it. */
+function writeBuiltFile(file: string, content: string | Uint8Array): void {
+  const draft = `${file}.${process.pid}`;
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, text);
+  writeFileSync(draft, content);
+  renameSync(draft, file);
+  written.add(file);
+}
+
+/** Removes what only an earlier build had, but no draft. */
+function removeOtherFiles(): void {
+  for (const file of globSync("**/*.{cjs,json,ts,txt}", { cwd: DIST }))
+    if (!written.has(join(DIST, file))) rmSync(join(DIST, file), { force: true });
 }
 
 runCommand(async () => {
   const digest = digestSources();
   rmSync(STAMP_FILE, { force: true });
-  rmSync(DIST, { recursive: true, force: true });
   const libraries = new Set<string>();
   for (const [part, source] of Object.entries(PARTS))
     await buildOwnCode(join(PROJECT_ROOT, `${source}.ts`), join(DIST, `${part}.cjs`), libraries);
@@ -146,6 +160,9 @@ runCommand(async () => {
   const withLibraries = [...[...libraries].map(libraryFile), ...SCRIPTS.map(builtFileOf)];
   writeBuiltFile(join(DIST, "LICENSES.txt"), licenseText(withLibraries));
   // npm leaves the lock file at the top of a package out. Scanners and reviewers can read this copy.
-  copyFileSync(join(PROJECT_ROOT, "package-lock.json"), join(DIST, "package-lock.json"));
-  writeFileSync(STAMP_FILE, digest);
+  writeBuiltFile(join(DIST, "package-lock.json"), readFileSync(join(PROJECT_ROOT, "package-lock.json")));
+  // A program without a TypeScript of its own is compiled by Pulumi's, which is too old for the extension .d.cts.
+  writeBuiltFile(join(DIST, "index.d.ts"), readFileSync(join(PROJECT_ROOT, "package/index.d.cts")));
+  removeOtherFiles();
+  writeBuiltFile(STAMP_FILE, digest);
 });

@@ -76,11 +76,11 @@ function isValid({ isAccepted, issuer }: IdentityCheck): boolean {
 function allowedGaps(checks: readonly IdentityCheck[], journal: readonly JournalEntry[]): Gap[] {
   const keepsWrites = journal.some(isEntryOf("rollback-trial"));
   return checks.flatMap(({ leader }, index) => {
-    const [before, isOnOldStore] = [checks[index - 1], leader === FILE_SERVER];
-    if (before === undefined || isOnOldStore === (before.leader === FILE_SERVER)) return [];
+    const [before, isOnFiles] = [checks[index - 1], leader === FILE_SERVER];
+    if (before === undefined || isOnFiles === (before.leader === FILE_SERVER)) return [];
     // A rollback that discards the writes returns to the original files, which still have the issuer.
-    if (isOnOldStore && !keepsWrites) return [];
-    const step: string = isOnOldStore ? "rollback-issuer" : "restore-issuer";
+    if (isOnFiles && !keepsWrites) return [];
+    const step: string = isOnFiles ? "rollback-issuer" : "restore-issuer";
     const restoredMs = journal
       .filter(isEntryOf(step, "done", "found"))
       .map(({ time }) => Date.parse(time))
@@ -89,7 +89,7 @@ function allowedGaps(checks: readonly IdentityCheck[], journal: readonly Journal
     const since = checks.slice(index);
     const end = since.findIndex((check) => isValid(check) || check.startMs > restoredMs);
     return [
-      { after: isOnOldStore ? "the rollback" : "the cutover", checks: end < 0 ? since : since.slice(0, end) },
+      { after: isOnFiles ? "the rollback" : "the cutover", checks: end < 0 ? since : since.slice(0, end) },
     ];
   });
 }

@@ -179,6 +179,13 @@ describe("the npm package, installed outside its checkout,", () => {
     assert.match(outside.must(user, "node", "rehearsed.cjs"), NOT_REACHED);
   });
 
+  it("has types that Pulumi's own, older TypeScript finds", () => {
+    const compiler = JSON.stringify("@pulumi/pulumi/vendor/typescript@3.8.3/typescript.js");
+    const resolved = `(ts => ts.resolveModuleName("${NAME}", process.cwd() + "/index.ts", { moduleResolution: 2 }, ts.sys))(require(${compiler}))`;
+    const found = outside.must(user, "node", "--print", `${resolved}.resolvedModule.resolvedFileName`);
+    assert.match(found, /\.d\.ts$/m);
+  });
+
   it("can be imported, with its types, by the user's own Pulumi program", () => {
     const own = join(user, "own");
     mkdirSync(own);

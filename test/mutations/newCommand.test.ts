@@ -32,6 +32,7 @@ const DO_NOT_LINT = [
   'export { openBaoAt } from "../openbao/openBaoClient.ts";',
   'export { serverClient } from "../access/serverClients.ts";',
   'export { request } from "node:https";',
+  'export { stringify } from "yaml";',
   'export { kubeClient } from "../cluster/kubeClient.ts";',
   'export { uncheckedWriter } from "../access/uncheckedWriter.ts";',
   'export { CoreV1Api } from "@kubernetes/client-node";',

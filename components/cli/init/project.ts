@@ -40,10 +40,11 @@ export function isUnused(folder: string, stack: string): boolean {
 }
 
 export function writeProjectFiles(folder: string): void {
-  for (const file of SETTINGS) copyFileSync(join(PROJECT_ROOT, file), join(folder, file));
-  // Only the checkout is a package of ES modules, and needs a launcher for that.
-  const project = join(folder, "Pulumi.yaml");
-  writeFileSync(project, readTextFile(project).replace("main: program.mjs", "main: program.cjs"));
+  for (const file of SETTINGS) {
+    // Only the checkout is a package of ES modules, and needs a launcher for that.
+    const text = readTextFile(join(PROJECT_ROOT, file)).replace("main: program.mjs", "main: program.cjs");
+    writeFileSync(join(folder, file), text);
+  }
   for (const file of LAUNCHERS) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     copyFileSync(join(PROJECT_ROOT, "package/project", file), join(folder, file));

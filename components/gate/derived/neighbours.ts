@@ -12,7 +12,7 @@ export function neighboursPage(): string {
 
 /** Returns a clause about the releases that need a migration too, or undefined if there are none. */
 export function describeNeighbours(neighbours: readonly Neighbour[]): string | undefined {
-  const names = neighbours.filter((one) => one.isOnFileStorage).map(({ release }) => clean(release));
+  const names = neighbours.filter((one) => one.isOnOldStore).map(({ release }) => clean(release));
   if (names.length === 0) return undefined;
   return `this namespace also has ${names.join(", ")} on file storage, and ${ONE_AT_A_TIME}`;
 }

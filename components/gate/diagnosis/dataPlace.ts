@@ -11,6 +11,7 @@ import { lastStorage } from "./lastStorage.ts";
 import { missedStore, originOf, seenStores } from "./seenStores.ts";
 import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion.ts";
 import { recordsOf } from "../../cluster/stepRecords.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 export interface DataPlace {
   /** The storage type. */
@@ -47,7 +48,7 @@ export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
  * hand before they use this program, so for Raft the journal must show that stage backup has found the file storage.
  */
 export function isSecondStore(facts: StatusFacts, { initialized, storageType }: SealStatus): boolean {
-  if (!initialized || !isFileStorage(assumedStore(facts))) return false;
+  if (!initialized || !isSource(assumedStore(facts))) return false;
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   if (storageType === "pebbledb") return isBeside;

@@ -20,6 +20,7 @@ import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 import { migrationIn } from "../derived/progress.ts";
 import { keepFileStorage } from "./keepFileStorage.ts";
 import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";
@@ -64,7 +65,7 @@ function undoOwnApply(facts: StatusFacts, config: MigrationConfig): RemedyPart[]
   const migration = migrationIn(facts);
   const next = nextStartOf(facts);
   const isOffRaft = valueOr(facts.renderedStorage, "raft") !== "raft";
-  if (next.opensStore !== false || !isFileStorage(next.store) || !isOffRaft) return undefined;
+  if (next.opensStore !== false || !isSource(next.store) || !isOffRaft) return undefined;
   const restores = "gives the server the config and the image that it ran with";
   if (migration.rollback.isUnderWay && migration.step("rollback-swap").isDone)
     return [`Run the rollback again, which ${restores}:`, rollback(migration.rollback.mode)];
@@ -78,7 +79,7 @@ function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean)
   const next = nextStartOf(facts);
   const broken = next.opensStore === false ? next : undefined;
   const { upgradedRelease, userAppliesValues } = deliveryOf(config);
-  const rendersRaft = isFileStorage(broken?.store) && valueOr(facts.renderedStorage, undefined) === "raft";
+  const rendersRaft = isSource(broken?.store) && valueOr(facts.renderedStorage, undefined) === "raft";
   // From the pause on, the values for Raft are this program's own, unless the user applies them.
   const mayBeShared = userAppliesValues || migrationIn(facts).phase.name === "preparing";
   if (!(rendersRaft || selectsRaft) || !mayBeShared)

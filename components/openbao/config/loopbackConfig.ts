@@ -20,7 +20,7 @@ export interface TrialServer extends LoopbackOptions {
   /** Enables the raw storage endpoint (sys/raw). */
   readonly rawStorage: boolean;
   /** True if `path` contains file storage instead of Raft data. @default false */
-  readonly isOnOldStore?: boolean;
+  readonly isOnFiles?: boolean;
   /** True if the Job has downloaded the declared plugins, so that the server must not try that again. @default false */
   readonly hasPlugins?: boolean;
 }
@@ -53,11 +53,11 @@ export function loopbackConfig(source: ServerConfig, options: LoopbackOptions): 
  * @throws ServerConfigError if the source config cannot be parsed
  */
 export function trialConfig(source: ServerConfig, options: TrialServer): string {
-  const { rawStorage, maxEntryBytes, isOnOldStore, hasPlugins, path } = options;
+  const { rawStorage, maxEntryBytes, isOnFiles, hasPlugins, path } = options;
   const own = {
     // With the default timing, the single node would wait 5 to 10 s before it elects itself.
     ...ownConfig(options, { max_entry_size: String(maxEntryBytes), performance_multiplier: "1" }),
-    ...(isOnOldStore === true && { storage: { file: { path } } }),
+    ...(isOnFiles === true && { storage: { file: { path } } }),
     cache_size: TRIAL_CACHE,
     ...(rawStorage && { raw_storage_endpoint: true }),
   };

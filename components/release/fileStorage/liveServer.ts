@@ -7,7 +7,7 @@ import { clean } from "../../text/text.ts";
 import { renderedConfig, renderedStorage } from "../liveRelease.ts";
 import type { ReleaseName } from "../release.ts";
 import { isAfterFileStorage, serverTag } from "./imageTags.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 
 /** What the live ConfigMap and StatefulSet give to the server's next pod. */
 export interface LiveServer {
@@ -25,13 +25,13 @@ export async function readLiveServer(kube: KubeReader, name: ReleaseName): Promi
     kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
   ]);
   const [storage, tag] = [configMap && renderedStorage(configMap), serverTag(statefulSet)];
-  const fileConfig = configMap && isSource(storage) ? configValue(renderedConfig(configMap)) : undefined;
+  const fileConfig = configMap && isFileStorage(storage) ? configValue(renderedConfig(configMap)) : undefined;
   return { storage, tag, fileConfig, fault: faultOf(storage, tag) };
 }
 
 function faultOf(storage: string | undefined, tag: string | undefined): string | undefined {
   if (storage === undefined) return "the server's ConfigMap has no storage that this program can read";
-  if (!isSource(storage)) return `the server's ConfigMap selects storage "${clean(storage)}"`;
+  if (!isFileStorage(storage)) return `the server's ConfigMap selects storage "${clean(storage)}"`;
   return isAfterFileStorage(tag)
     ? `the StatefulSet has OpenBao ${clean(tag ?? "")}, which has no file storage`
     : undefined;

@@ -10,7 +10,7 @@ import { storageTypeIn } from "../liveRelease.ts";
 import { PAUSE_SECRET, pauseSecretPath } from "../pause/pauseSecret.ts";
 import type { ReleaseName } from "../release.ts";
 import type { Pins } from "./pins.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 
 /** The keys of the pause Secret. Their number is the version of the format. */
 const [CONFIG_KEY, TAG_KEY] = ["former-config-1", "former-tag-1"];
@@ -25,7 +25,7 @@ export async function suppliedServer(
   const read = (key: string): string => Buffer.from(textAt(secret, "data", key) ?? "", "base64").toString();
   const [config, tag] = [read(CONFIG_KEY), read(TAG_KEY).trim()];
   return {
-    ...(isSource(storageTypeIn(config)) && { config }),
+    ...(isFileStorage(storageTypeIn(config)) && { config }),
     ...(versionNumbers(tag).length > 1 && { tag }),
   };
 }

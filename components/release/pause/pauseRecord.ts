@@ -10,9 +10,8 @@ import { helmReleaseIn } from "../flux/helmRelease.ts";
 import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceSet.ts";
 import { requestNow } from "../flux/fluxPause.ts";
 import { annotateResourceSet } from "../flux/fluxCommands.ts";
-import { currentState } from "../../run/state/deriveState.ts";
-import { readState } from "../../run/state/readState.ts";
-import { recordsOf, type StepRecords } from "../../cluster/stepRecords.ts";
+import { readState, readAllAttempts } from "../../run/state/readState.ts";
+import type { StepRecords } from "../../cluster/stepRecords.ts";
 
 /** An object that can be suspended: a Kustomization, a HelmRelease or a CronJob. */
 export interface Suspendable extends KubeObject {
@@ -143,8 +142,7 @@ export function ownerUnpausePatch(path: string, before: BeforePause | undefined)
  * searched too, because a rollback can end with everything still paused.
  */
 export async function journaledRecord(ctx: StepContext): Promise<PauseRecord> {
-  const all = (await ctx.journal.run())?.entries ?? [];
-  return recordIn(currentState(all)) ?? recordIn(recordsOf(all)) ?? {};
+  return recordIn(await readState(ctx)) ?? recordIn(await readAllAttempts(ctx)) ?? {};
 }
 
 function recordIn(migration: StepRecords): PauseRecord | undefined {

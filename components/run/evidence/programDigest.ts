@@ -28,7 +28,7 @@ interface Manifest {
 let cachedDigest: string | undefined;
 
 /**
- * Returns the SHA-256 of all code that can act on a cluster: program.cjs, index.ts, config.ts, the source
+ * Returns the SHA-256 of all code that can act on a cluster: its entry points, config.ts, the source
  * files below components/, and the versions of the program and of its packages. Tests, documentation, the rehearsal
  * and development tools are not included. It is computed once per process.
  */
@@ -43,7 +43,7 @@ export function digestOfProgram(root: string): string {
     .filter((entry) => entry.isFile() && /\.(ts|mjs|cjs|sh)$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1));
   const hash = createHash("sha256");
-  for (const file of ["program.cjs", "index.ts", "config.ts", ...files.sort()]) {
+  for (const file of ["program.mjs", "program.cjs", "index.ts", "config.ts", ...files.sort()]) {
     hash.update(`${file}\0${sha256(readFileSync(join(root, file)))}\n`);
   }
   const { version, dependencies, devDependencies } = JSON.parse(

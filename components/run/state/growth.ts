@@ -1,4 +1,4 @@
-// The config key `replicas` can be raised after stage replicas has passed. The next run then repeats parts of the records.
+// The config key `replicas` can be raised after stage replicas has passed. The next run then repeats parts of the migration.
 import type { Stage } from "../../config/configSchema.ts";
 import { type StepRecords, recordsOf } from "../../cluster/stepRecords.ts";
 import type { MigrationState } from "./migrationState.ts";

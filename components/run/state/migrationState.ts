@@ -46,6 +46,7 @@ export interface Progress {
   readonly completed: Stage | "none";
 }
 
+/** A step derives it from the journal alone, and must observe itself whether a server runs, is unsealed or leads. */
 export interface MigrationState extends Progress, StepRecords {
   /** The progress that the last run has recorded. It differs if the cluster has changed since, or the journal was lost. */
   readonly recorded: Progress;
@@ -72,7 +73,7 @@ export interface MigrationState extends Progress, StepRecords {
   readonly isStoppedByRun: boolean;
   readonly rollback: RollbackProgress;
 
-  /** The journal's entries of this attempt. Only the code in this folder may look into them. */
+  /** The journal's entries of this attempt. Only the code in this folder and the report may look into them. */
   readonly entries: readonly JournalEntry[];
 }
 

@@ -1,14 +1,14 @@
 // How a step reads the state of the migration.
 import type { Journal, KnownStepId } from "../../cluster/journal.ts";
-import { deriveState, type ClusterFacts } from "./deriveState.ts";
+import { deriveState } from "./deriveState.ts";
 import type { MigrationState } from "./migrationState.ts";
 import { recordsOf, type StepEntry, type StepRecords } from "../../cluster/stepRecords.ts";
 
 type Reader = { readonly journal: Journal };
 
-/** A step passes only the facts that it has just observed. Without any, it gets the state that the journal has recorded. */
-export async function readState({ journal }: Reader, facts?: ClusterFacts): Promise<MigrationState> {
-  return deriveState(await journal.entries(), facts);
+/** Returns the state that the journal has recorded. */
+export async function readState({ journal }: Reader): Promise<MigrationState> {
+  return deriveState(await journal.entries());
 }
 
 /** Returns what a step recorded when it last did its work in this attempt, or undefined if it has not done it. */
@@ -16,7 +16,7 @@ export async function resultOf<S extends string>(
   ctx: Reader,
   id: KnownStepId<S>,
 ): Promise<StepEntry<S> | undefined> {
-  return (await readState(ctx)).step<S>(id).result;
+  return recordsOf(await ctx.journal.entries()).step<S>(id).result;
 }
 
 /** Returns the records of all attempts, including those from before a rollback. */

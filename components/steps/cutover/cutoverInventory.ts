@@ -17,7 +17,7 @@ import {
 } from "../../server/reviewerTokens.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { inventoryStep, type InventoryStep } from "../inventorySteps.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -50,7 +50,7 @@ async function refusePodTokens(ctx: StepContext): Promise<void> {
   const pod = `${release}-0`;
   const container = { namespace, pod, container: serverContainer(pod0?.spec?.containers ?? [])?.name ?? "" };
   const store =
-    isSource(status0?.storageType)
+    isFileStorage(status0?.storageType)
       ? { sizes: fileSizes(ctx.kube), container, statefulSet, timeoutMs: COMMAND_TIMEOUT_MS }
       : undefined;
   const mounts = await mountsWithPodToken(ctx.bao(pod), await ctx.token(), store);

@@ -120,11 +120,11 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     };
     const canConnect = async ({ api }: Installation): Promise<boolean> =>
       (await api.status("POST", "root/config/shop", {})) < 300;
-    const [onRaft, isOnOldStore] = [await abandonRotation(raft), await abandonRotation(file)];
+    const [onRaft, onFile] = [await abandonRotation(raft), await abandonRotation(file)];
     // Once a minute, OpenBao undoes the unfinished rotations that are older than a minute.
     const recovery = (database: FakePostgres, seconds: number): Promise<void> =>
       waitFor("the former password", () => database.passwords.get("bao") === "bao", seconds);
-    await Promise.all([recovery(isOnOldStore, 300), assert.rejects(recovery(onRaft, 135), { reason: "Timeout" })]);
+    await Promise.all([recovery(onFile, 300), assert.rejects(recovery(onRaft, 135), { reason: "Timeout" })]);
     assert.deepEqual([await canConnect(file), await canConnect(raft)], [true, false]);
     onRaft.passwords.set("bao", "reset");
     await raft.api.write("root/config/shop", { password: "reset" });

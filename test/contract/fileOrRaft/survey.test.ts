@@ -56,7 +56,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
   const server = new SurveyedServer();
   /** The server with every engine and auth method, before any of them is filled. */
   let blank: Reading;
-  let isOnOldStore: Reading;
+  let onFile: Reading;
   let onRaft: Reading;
   /** The server on Raft after a second round of writes. */
   let rewritten: Reading;
@@ -80,9 +80,9 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
     blank = await read();
     await fillStore(server, services, 1);
     deltaCrl.file = await readDeltaCrlAround(() => server.restart());
-    isOnOldStore = await read();
+    onFile = await read();
     await (HAS_FILE_STORAGE ? server.moveToRaft() : server.restart());
-    onRaft = await read(isOnOldStore);
+    onRaft = await read(onFile);
     unreadableOnRaft = await unreadableKeys(server);
     proof = await openEntries(server.bao, token, { isLeftOut: () => false });
     deltaCrl.rotation = await readDeltaCrlAround(() => server.api().read("pki/crl/rotate"));
@@ -119,7 +119,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
   });
 
   it("changes every setting on file storage, and again on Raft except for the OIDC issuer, so that a lost setting would show", () => {
-    const settings = [...isOnOldStore.answers].filter(
+    const settings = [...onFile.answers].filter(
       ([, { method, template, isWritable, status }]) =>
         method === "GET" && isWritable && status === 200 && !/\{|\/lookup/.test(template),
     );
@@ -130,7 +130,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
         .filter((request) => !changed.has(request))
         .sort();
     };
-    assert.deepEqual(unchanged(blank, isOnOldStore), []);
+    assert.deepEqual(unchanged(blank, onFile), []);
     assert.deepEqual(
       unchanged(onRaft, rewritten),
       inEachNamespace("identity/oidc/config").map((path) => `GET ${path}`),
@@ -139,9 +139,9 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
 
   needsFileStorage().describe("with the copy and the rollback,", () => {
     it("finds that the copy to Raft loses only the issuer of identity tokens", () => {
-      assert.deepEqual(differences(isOnOldStore, onRaft), ISSUER_REQUESTS);
+      assert.deepEqual(differences(onFile, onRaft), ISSUER_REQUESTS);
       assert.deepEqual(
-        [issuers(isOnOldStore), issuers(onRaft)],
+        [issuers(onFile), issuers(onRaft)],
         [
           [ISSUER, ISSUER],
           ["", ""],
@@ -193,12 +193,12 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
 
   describe("finds that the inventory, taken with the documented token,", () => {
     it("has an item for every path that can be written and read, except those that the table NOT_IN_INVENTORY excludes", () => {
-      const stored = [...isOnOldStore.answers.values()].filter(
+      const stored = [...onFile.answers.values()].filter(
         ({ method, isWritable, status }) => method === "GET" && isWritable && status === 200,
       );
       const recorded = new Set(
         stored
-          .filter(({ namespace, path }) => isOnOldStore.recordedPaths.has(namespace + path))
+          .filter(({ namespace, path }) => onFile.recordedPaths.has(namespace + path))
           .map(({ template }) => template),
       );
       const overlooked = stored.map(({ template }) => template).filter((one) => !recorded.has(one));
@@ -209,7 +209,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
     });
 
     it("has the mounts that may use an external key, which OpenBao has since 2.7", () => {
-      const grants = isOnOldStore.inventory.entries
+      const grants = onFile.inventory.entries
         .map(({ name }) => name)
         .filter((name) => name.includes("/grants/"));
       const written = inEachNamespace("sys/external-keys/configs/round1/keys/round1/grants/transit/");
@@ -229,7 +229,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
     });
 
     it("is the same after the copy to Raft and after the rollback", () => {
-      assert.deepEqual(inventoryDifferences(isOnOldStore, onRaft), []);
+      assert.deepEqual(inventoryDifferences(onFile, onRaft), []);
       assert.deepEqual(inventoryDifferences(rewritten, back), []);
     });
 

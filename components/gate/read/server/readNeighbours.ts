@@ -12,7 +12,7 @@ import { isSource } from "../../../sources/sourceKinds.ts";
 /** Another OpenBao release in the same namespace. */
 export interface Neighbour {
   readonly release: string;
-  readonly isOnFileStorage: boolean;
+  readonly isOnOldStore: boolean;
 }
 
 /** @throws KubeError if a request fails */
@@ -21,7 +21,7 @@ export async function readNeighbours(kube: KubeReader, own: FoundServer): Promis
   return Promise.all(
     others.map(async ({ namespace, release }) => {
       const config = await kube.find(configMapsPath(namespace, configMapName(release)));
-      return { release, isOnFileStorage: config !== undefined && isSource(renderedStorage(config)) };
+      return { release, isOnOldStore: config !== undefined && isSource(renderedStorage(config)) };
     }),
   );
 }

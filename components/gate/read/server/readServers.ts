@@ -15,7 +15,7 @@ import type { Reader } from "../reader.ts";
 import { requireKeyFileToken } from "../../../openbao/keys/keySource.ts";
 import { mountsWithPodToken, type FileSizes } from "../../../server/reviewerTokens.ts";
 import type { Concealed, Credential } from "../../../openbao/keys/concealed.ts";
-import { isSource } from "../../../sources/sourceKinds.ts";
+import { isFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 
 /**
  * The status that one server reported, or the reason why it did not answer. `requestFailure` is the kind of failure,
@@ -81,9 +81,9 @@ export function readServers(
     if (seen.value["reviewer-token"] === undefined) return known<string[]>([]);
     const [pod] = valueOr(await pods, []);
     const answer = pod && (await servers)[pod.name];
-    const isOnOldStore = answer?.known === true && isSource(answer.value.seal.storageType);
+    const isOnFiles = answer?.known === true && isFileStorage(answer.value.seal.storageType);
     const store =
-      pod && fileSizes && isOnOldStore
+      pod && fileSizes && isOnFiles
         ? {
             sizes: fileSizes,
             container: { namespace: reader.config.namespace, pod: pod.name, container: pod.container },

@@ -27,6 +27,7 @@ import { readRevisions } from "./readRevisions.ts";
 import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers.ts";
 import type { MigrationState } from "../../../run/state/migrationState.ts";
 import { deriveState } from "../../../run/state/deriveState.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
@@ -121,7 +122,7 @@ function servesAsRendered(
   const version = tagOf((set && statefulSetView(set).image) ?? "");
   if (storage === undefined) return true;
   if (storage === "pebbledb" || (isFileStorage(storage) && lacksFileStorage(version))) return false;
-  if (!isFileStorage(storage) && wasOnFilesAtBackup(migration)) return false;
+  if (!isSource(storage) && wasOnFilesAtBackup(migration)) return false;
   const serving = Object.values(answers)
     .flatMap((answer) => (answer.known ? answer.value.seal : []))
     .filter((seal) => seal.initialized && seal.storageType === storage);

@@ -120,6 +120,7 @@ describe("the plan that a rehearsal must match", () => {
     const root = tempFolder("program");
     const put = (name: string, text: string) => writeFileSync(join(root, name), text);
     mkdirSync(join(root, "components/steps"), { recursive: true });
+    put("program.mjs", "0");
     put("program.cjs", "0");
     put("index.ts", "1");
     put("config.ts", "2");
