@@ -58,7 +58,7 @@ export function withClusterConfig(
   if (agree(editedValues(git.values, edits), wanted, RAFT_CONFIG)) return edits;
   if (CONFIGS.some((path) => valueAt(git.edited.values, path))) throw differenceRefusal(git, differing);
   const others = edits.filter(({ path }) => !isDeepStrictEqual(path, RAFT_CONFIG));
-  return [...others, copyFromCluster(git, release, wanted, RAFT_CONFIG)];
+  return [...others, copyFromCluster(git, release, wanted, RAFT_CONFIG, `the config in ${VALUES.standaloneConfig}`)];
 }
 
 /**
@@ -102,11 +102,13 @@ function agree(inGit: Values, cluster: Values, path: YamlPath): boolean {
   return valueDifferences(listsAsMaps(rendered), listsAsMaps(live)).length === 0;
 }
 
+/** @param origin what the user must move into the file if the value cannot be copied */
 function copyFromCluster(
   { edited }: ValuesInGit,
   { plainValues, substitutes, readsSecrets }: ClusterValues,
   wanted: Values,
   path: YamlPath,
+  origin = "that value",
 ): ValuesEdit {
   const value = valueAt(wanted, path);
   if (value === undefined) return { path };
@@ -121,9 +123,7 @@ function copyFromCluster(
     throw refusal(
       edited.location,
       `the cluster has ${clean(path.join("."))} from another place than this file, and Flux may have put a Secret's variables into it, which must not get into Git`,
-      path === RAFT_CONFIG
-        ? `Move the config in ${VALUES.standaloneConfig} into this file, whole and as it is written in Git, and merge that`
-        : "Move that value into this file, whole and as it is written in Git, and merge that",
+      `Move ${origin} into this file, whole and as it is written in Git, and merge that`,
     );
   return { path, value: isLiteral ? value : mapTexts(value, (text) => text.replaceAll("${", () => "$${")) };
 }

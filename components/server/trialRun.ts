@@ -186,7 +186,7 @@ async function planCopy<T>(
       "start-3.hcl": trialConfig(source, {
         ...server,
         path: "/scratch/file",
-        isOnOldStore: true,
+        isOnFiles: true,
         rawStorage: opens && starts === "control",
       }),
       [`start-${UNLOADED_START}.hcl`]: onRaft,
