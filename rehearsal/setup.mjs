@@ -39,7 +39,10 @@ if (!isInstalled()) {
   console.error("Installing npm packages (npm ci) ...");
   // These two options override the settings that an outer npm command, such as `npm pack --dry-run`, passes on.
   const complete = ["--include=dev", "--dry-run=false"];
-  if (!succeeds("npm", ["ci", "--ignore-scripts", ...complete, "--no-audit", "--no-fund", "--loglevel=error"])) process.exit(1);
+  if (
+    !succeeds("npm", ["ci", "--ignore-scripts", ...complete, "--no-audit", "--no-fund", "--loglevel=error"])
+  )
+    process.exit(1);
 }
 if (!isBuiltFromSources() && !succeeds(process.execPath, ["package/build/build.ts"])) {
   // Only a package needs the build. After a run with sudo, for example, a checkout's dist/ belongs to root.

@@ -58,7 +58,10 @@ export function withClusterConfig(
   if (agree(editedValues(git.values, edits), wanted, RAFT_CONFIG)) return edits;
   if (CONFIGS.some((path) => valueAt(git.edited.values, path))) throw differenceRefusal(git, differing);
   const others = edits.filter(({ path }) => !isDeepStrictEqual(path, RAFT_CONFIG));
-  return [...others, copyFromCluster(git, release, wanted, RAFT_CONFIG, `the config in ${VALUES.standaloneConfig}`)];
+  return [
+    ...others,
+    copyFromCluster(git, release, wanted, RAFT_CONFIG, `the config in ${VALUES.standaloneConfig}`),
+  ];
 }
 
 /**

@@ -5,14 +5,15 @@ import { PROJECT_ROOT } from "../config/projectRoot.ts";
 import { SOURCE_KINDS } from "../sources/sourceKinds.ts";
 
 /** The scripts that know the files of a kind of source are in its folder. In a pod, all are in /job. */
-export const SCRIPT_FOLDERS = ["jobs", ...SOURCE_KINDS.map(({ folder }) => `sources/${folder}`)].map((folder) =>
-  join(PROJECT_ROOT, "components", folder),
+export const SCRIPT_FOLDERS = ["jobs", ...SOURCE_KINDS.map(({ folder }) => `sources/${folder}`)].map(
+  (folder) => join(PROJECT_ROOT, "components", folder),
 );
 
 /** Returns the path of a Job's script. @throws Error unless exactly one folder has it */
 export function scriptPath(name: string): string {
   const [path, other] = SCRIPT_FOLDERS.map((folder) => join(folder, name)).filter(existsSync);
-  if (path === undefined || other !== undefined) throw new Error(`expected one script ${name}; this is a bug`);
+  if (path === undefined || other !== undefined)
+    throw new Error(`expected one script ${name}; this is a bug`);
   return path;
 }
 

@@ -27,7 +27,14 @@ export function fileCopyJob(
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
-    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "liveStorage.sh", "liveCopy.sh", "otherFiles.sh"],
+    sourcedScripts: [
+      "storageFiles.sh",
+      "view.sh",
+      "migrate.sh",
+      "liveStorage.sh",
+      "liveCopy.sh",
+      "otherFiles.sh",
+    ],
     files: { logs: logs.map((log) => `${log}\n`).join("") },
     ...(mountsAudit && { volumes: ["data", "audit"], env: { AUDIT: "/openbao/audit" } }),
     graceSeconds: REMOVE_COPY_SECONDS,
@@ -111,7 +118,8 @@ export function trialJob(
     script: "trial.sh",
     sourcedScripts: [
       "storageFiles.sh",
-      "view.sh", "migrate.sh",
+      "view.sh",
+      "migrate.sh",
       "liveStorage.sh",
       "liveCopy.sh",
       "serve.sh",
@@ -258,7 +266,15 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "liveStorage.sh", "fence.sh", "guardFiles.sh", "carriedFiles.sh"],
+    sourcedScripts: [
+      "storageFiles.sh",
+      "view.sh",
+      "migrate.sh",
+      "liveStorage.sh",
+      "fence.sh",
+      "guardFiles.sh",
+      "carriedFiles.sh",
+    ],
     files: { ...files, guard: GUARD_TEXT, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },

@@ -97,7 +97,12 @@ async function planCopy(
     port: pod.port,
     maxEntryBytes: ANY_ENTRY_BYTES,
   };
-  const fileConfig = trialConfig(source, { ...server, path: "/scratch/file", isOnFiles: true, rawStorage: false });
+  const fileConfig = trialConfig(source, {
+    ...server,
+    path: "/scratch/file",
+    isOnFiles: true,
+    rawStorage: false,
+  });
   const job = trialBackJob(ctx.input, {
     unsealMethod: pod.unsealMethod,
     trial,

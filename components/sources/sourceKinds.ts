@@ -68,7 +68,10 @@ export function takenVersions({ oldest, newest }: Versions): string {
 export function refusalOf({
   storageType,
   version,
-}: { readonly storageType: string; readonly version: string }): string | undefined {
+}: {
+  readonly storageType: string;
+  readonly version: string;
+}): string | undefined {
   const kind = versionsOf(storageType);
   const refusal = "this release of the program does not migrate";
   if (kind === undefined)

@@ -100,8 +100,7 @@ async function earlierBackup(ctx: StepContext, file: string): Promise<string | u
   if (!existsSync(file)) return undefined;
   const sha256 = (await stat(file)).isFile() ? await digestOf(file) : "";
   const { all } = (await readAllAttempts(ctx)).step(BACKUP_STEPS);
-  if (all.some(({ observed }) => observed.sha256 === sha256))
-    return sha256;
+  if (all.some(({ observed }) => observed.sha256 === sha256)) return sha256;
   throw new Refused(
     `"${file}" exists already, and is not a backup that this program has made of this server. Move it away, or name another file`,
     "F87",

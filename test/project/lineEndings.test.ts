@@ -9,7 +9,13 @@ describe("a clone with core.autocrlf=true", () => {
   it("has LF line endings in the shell scripts, the executable and the chart", () => {
     const folder = tempFolder("line-endings");
     const git = (...args: string[]): string => execFileSync("git", args, { cwd: folder, encoding: "utf8" });
-    for (const path of [".gitattributes", "components/jobs", "components/sources", "package", "rehearsal/standins/chart"])
+    for (const path of [
+      ".gitattributes",
+      "components/jobs",
+      "components/sources",
+      "package",
+      "rehearsal/standins/chart",
+    ])
       cpSync(join(PROJECT_ROOT, path), join(folder, path), { recursive: true });
     git("init", "--quiet");
     git("add", "--all");

@@ -56,8 +56,7 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
     const { initialized, sealed, threshold, progress, recoverySeal, migrating, storageType } =
       answer.value.seal;
     const takesShares = initialized && sealed && threshold > 0 && recoverySeal !== true && migrating !== true;
-    const isAbandoned =
-      storageType === "raft" ? raftIsAbandoned : isSource(storageType) && filesAreAbandoned;
+    const isAbandoned = storageType === "raft" ? raftIsAbandoned : isSource(storageType) && filesAreAbandoned;
     return takesShares && !isAbandoned ? { pod, given: progress, needed: threshold } : [];
   });
 }

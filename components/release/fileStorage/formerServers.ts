@@ -75,7 +75,8 @@ function serverIn(name: ReleaseName, recorded: HelmRecord): FormerServer[] {
     (one) => one.kind === "ConfigMap" && nameOf(one) === configMapName(name.release),
   );
   const tag = serverTag(objects.find((one) => one.kind === "StatefulSet" && nameOf(one) === name.release));
-  if (configMap === undefined || !isFileStorage(renderedStorage(configMap)) || isAfterFileStorage(tag)) return [];
+  if (configMap === undefined || !isFileStorage(renderedStorage(configMap)) || isAfterFileStorage(tag))
+    return [];
   const chart = {
     name: textAt(recorded.chart, "metadata", "name") ?? "",
     version: textAt(recorded.chart, "metadata", "version") ?? "",

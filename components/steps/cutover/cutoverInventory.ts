@@ -49,10 +49,9 @@ async function refusePodTokens(ctx: StepContext): Promise<void> {
   const { pod0, status0, statefulSet } = await readServerState(ctx);
   const pod = `${release}-0`;
   const container = { namespace, pod, container: serverContainer(pod0?.spec?.containers ?? [])?.name ?? "" };
-  const store =
-    isFileStorage(status0?.storageType)
-      ? { sizes: fileSizes(ctx.kube), container, statefulSet, timeoutMs: COMMAND_TIMEOUT_MS }
-      : undefined;
+  const store = isFileStorage(status0?.storageType)
+    ? { sizes: fileSizes(ctx.kube), container, statefulSet, timeoutMs: COMMAND_TIMEOUT_MS }
+    : undefined;
   const mounts = await mountsWithPodToken(ctx.bao(pod), await ctx.token(), store);
   if (mounts.length === 0) return;
   throw new Refused(

@@ -49,13 +49,7 @@ export const pause: Step<"pause", typeof READS> = {
     // Do not suspend the release of a migration that has completed. Its records of OpenBao's content (the
     // inventories) were removed when it was made permanent, so the run could never reach the step that
     // resumes the release.
-    if (
-      ctx.input.method.copiesEntries &&
-      !midway &&
-      isMigrated &&
-      wantsRaft(release) &&
-      !isMarked(release)
-    ) {
+    if (ctx.input.method.copiesEntries && !midway && isMigrated && wantsRaft(release) && !isMarked(release)) {
       return {
         state: "refuse",
         hazard: "F5",

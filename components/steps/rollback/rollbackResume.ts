@@ -79,7 +79,9 @@ export async function refusalUnlessRolledBack(
 ): Promise<Observation<"rollback-resume"> | undefined> {
   const { status0, release } = await readServerState(ctx);
   const { method } = ctx.input;
-  const isServing = status0?.sealed === false && classifyStorage(status0.storageType) === (method.keepsStore ? "raft" : "source");
+  const isServing =
+    status0?.sealed === false &&
+    classifyStorage(status0.storageType) === (method.keepsStore ? "raft" : "source");
   if (isServing && !hasMigrationValues(release, method)) return undefined;
   return {
     state: "refuse",

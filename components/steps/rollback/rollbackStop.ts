@@ -92,11 +92,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     // Secret must still contain that key. The check does not apply to the other migration methods, where step
     // rollback-init restores the old key, or to the mode keep-writes, which copies Raft's keyring back with
     // the data.
-    if (
-      ctx.input.method.copiesEntries &&
-      ctx.input.rollbackMode === undefined &&
-      (await hasOtherKey(ctx))
-    ) {
+    if (ctx.input.method.copiesEntries && ctx.input.rollbackMode === undefined && (await hasOtherKey(ctx))) {
       return { state: "refuse", hazard: "F24", why: `${keyPlace(ctx.input)} ${OTHER_KEY}` };
     }
     return {

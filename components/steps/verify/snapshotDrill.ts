@@ -132,11 +132,7 @@ async function imageOf(ctx: StepContext, pod: string): Promise<string> {
  */
 async function raftLeader(ctx: StepContext, pods: readonly string[]): Promise<string> {
   const [only] = pods;
-  if (
-    only !== undefined &&
-    pods.length === 1 &&
-    isSource((await waitForSealStatus(ctx, only)).storageType)
-  ) {
+  if (only !== undefined && pods.length === 1 && isSource((await waitForSealStatus(ctx, only)).storageType)) {
     throw new Refused(`${only} is on file storage, which has no snapshots`, "H2", [
       "Stage backup can save the file storage into a file instead:",
       setConfig({ "backup.file": "openbao-backup.tar.gz" }),

@@ -111,8 +111,9 @@ needs("Linux").describe("the backup file, with only the programs of the UBI imag
 
   it("comes from Job scripts that all require only those programs and the ones that bashTools.sh replaces", () => {
     const available = [...UBI_PROGRAMS, ...UBI_APPLETS, "find", "xargs", "cmp", ""];
-    const scripts = SCRIPT_FOLDERS.flatMap((folder) => fs.readdirSync(folder))
-      .filter((name) => name.endsWith(".sh"));
+    const scripts = SCRIPT_FOLDERS.flatMap((folder) => fs.readdirSync(folder)).filter((name) =>
+      name.endsWith(".sh"),
+    );
     assert.deepEqual(
       scripts.flatMap(toolsOf).filter((tool) => !available.includes(tool)),
       [],

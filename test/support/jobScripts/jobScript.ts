@@ -165,7 +165,9 @@ export class JobScript {
         )
         .replaceAll("/dev/termination-log", message)
         .replaceAll("/job/", `${job}/`);
-    const names = this.scripts.flatMap((folder) => readdirSync(folder)).filter((name) => name.endsWith(".sh"));
+    const names = this.scripts
+      .flatMap((folder) => readdirSync(folder))
+      .filter((name) => name.endsWith(".sh"));
     const readIn = Object.fromEntries(names.map((name) => [name, moved(name)]));
     for (const [name, content] of Object.entries({
       ...readIn,

@@ -96,7 +96,8 @@ export async function runTrial(
       script,
       sourcedScripts: [
         "storageFiles.sh",
-        "view.sh", "migrate.sh",
+        "view.sh",
+        "migrate.sh",
         "liveStorage.sh",
         "liveCopy.sh",
         "serve.sh",

@@ -38,8 +38,7 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
   if (usedMethod !== undefined && cannotFollow(usedMethod, state.method)) compare("carry", method);
   if (delivery !== undefined && !isTakenOver(delivery, state, config)) compare("delivery", delivery);
   // Only a migration that copies the entries writes this key into the server config, and a rollback does not use it.
-  if (usedMethod?.copiesEntries && !config.rollback)
-    compare("performanceMultiplier", performanceMultiplier);
+  if (usedMethod?.copiesEntries && !config.rollback) compare("performanceMultiplier", performanceMultiplier);
   return found;
 }
 

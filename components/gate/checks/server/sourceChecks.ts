@@ -117,8 +117,7 @@ export const sourceChecks: readonly Check[] = [
     judge: (state, config) => {
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       const { copiesEntries, sources, oneNode } = state.method;
-      if (!copiesEntries && isDataMigrated(state))
-        return notApplicable("the data has already been migrated");
+      if (!copiesEntries && isDataMigrated(state)) return notApplicable("the data has already been migrated");
       const expected = `storage ${sources.join(" or ")} for the migration method "${config.carry}"${oneNode ? ", with one replica and one Raft node" : ""}`;
       return withServer(state, expected, ({ storageType }) => {
         if (classifyStorage(storageType) === "foreign")

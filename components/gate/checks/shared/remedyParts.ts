@@ -85,7 +85,12 @@ export function survivesRestart(state: ClusterState): boolean {
  */
 export function keepsStorage(state: ClusterState): boolean {
   const storage = server0(state)?.seal.storageType;
-  return storage !== undefined && classifyStorage(storage) !== "foreign" && startsOn(state, storage) && !isDowngradePending(state);
+  return (
+    storage !== undefined &&
+    classifyStorage(storage) !== "foreign" &&
+    startsOn(state, storage) &&
+    !isDowngradePending(state)
+  );
 }
 
 function isDowngradePending(state: ClusterState): boolean {

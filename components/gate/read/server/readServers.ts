@@ -69,9 +69,7 @@ export function readServers(
   // The mounts come last, so that their requests do not use up a rate limit quota that the checks need.
   const affectedMounts = Promise.all([isOnRaft, view]).then(([onRaft]) => {
     const only =
-      onRaft && copiesEntries
-        ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const)
-        : undefined;
+      onRaft && copiesEntries ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const) : undefined;
     return ask("OpenBao's mounts", (bao, token) =>
       findAffectedMounts(bao, token, { only, seconds: reader.timeoutMs / 1000 }),
     );
