@@ -1,6 +1,7 @@
 // Proves that a kubeconfig leads to the namespace that a stack was made for. Names do not prove it, because k3s, for
 // example, calls every context "default". Sending a key or token and changing the cluster both require the result.
 import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
+import { recordsOf } from "../cluster/stepRecords.ts";
 import { clean } from "../text/text.ts";
 import { kubectl, setConfig } from "../config/commands.ts";
 import { configKey } from "../config/configSchema.ts";
@@ -85,7 +86,8 @@ async function knowsCredentials(kube: KubeReader, expected: Expectation): Promis
   const { keyFile, tokenFile } = expected;
   if (keyFile === undefined) return tokenFile === undefined && expected.directsKeyHolders !== true;
   const key = unlessNoKey(() => readKeyFile(keyFile).unsealKey);
-  return (await readJournalOf(kube, expected)).some(({ observed }) => isProvenKey(observed as object, key));
+  const records = recordsOf(await readJournalOf(kube, expected));
+  return records.where(({ observed }) => isProvenKey(observed as object, key)).count > 0;
 }
 
 export function describeOtherNamespace(namespace: string, found: string, expected: string): string {

@@ -290,6 +290,14 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     ],
   },
   {
+    name: "upgrade-1.5.0",
+    from: "--all",
+    setUp: "release b08b00b7 has passed stage cutover",
+    until: "land",
+    tests: (until) => upgrade("b08b00b7", "cutover", until),
+    downloads: true,
+  },
+  {
     name: "upgrade-1.4.0",
     from: "--all",
     setUp: "release 6a219312 has passed stage cutover",
