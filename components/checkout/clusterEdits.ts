@@ -58,10 +58,8 @@ export function withClusterConfig(
   if (agree(editedValues(git.values, edits), wanted, RAFT_CONFIG)) return edits;
   if (CONFIGS.some((path) => valueAt(git.edited.values, path))) throw differenceRefusal(git, differing);
   const others = edits.filter(({ path }) => !isDeepStrictEqual(path, RAFT_CONFIG));
-  return [
-    ...others,
-    copyFromCluster(git, release, wanted, RAFT_CONFIG, `the config in ${VALUES.standaloneConfig}`),
-  ];
+  const remedy = `Move the config in ${VALUES.standaloneConfig} into this file, whole and as it is written in Git, and merge that`;
+  return [...others, copyFromCluster(git, release, wanted, RAFT_CONFIG, remedy)];
 }
 
 /**
@@ -105,13 +103,13 @@ function agree(inGit: Values, cluster: Values, path: YamlPath): boolean {
   return valueDifferences(listsAsMaps(rendered), listsAsMaps(live)).length === 0;
 }
 
-/** @param origin what the user must move into the file if the value cannot be copied */
+/** @param remedy what the user must do if the value may have a Secret's variables */
 function copyFromCluster(
   { edited }: ValuesInGit,
   { plainValues, substitutes, readsSecrets }: ClusterValues,
   wanted: Values,
   path: YamlPath,
-  origin = "that value",
+  remedy = "Move that value into this file, whole and as it is written in Git, and merge that",
 ): ValuesEdit {
   const value = valueAt(wanted, path);
   if (value === undefined) return { path };
@@ -126,7 +124,7 @@ function copyFromCluster(
     throw refusal(
       edited.location,
       `the cluster has ${clean(path.join("."))} from another place than this file, and Flux may have put a Secret's variables into it, which must not get into Git`,
-      `Move ${origin} into this file, whole and as it is written in Git, and merge that`,
+      remedy,
     );
   return { path, value: isLiteral ? value : mapTexts(value, (text) => text.replaceAll("${", () => "$${")) };
 }
