@@ -14,8 +14,8 @@ const DRIFT = /(?<object>\w+ \S+) (?<field>\S+) \((?<how>\w+)/g;
 /** Returns an entry with the fields that today's release would have written. */
 export function withTodaysFields<Entry extends StoredEntry>(entry: Entry): Entry {
   if (entry.beat !== "refused") return entry;
-  const { hazard, why = "" }: EveryStep = entry.observed;
-  if (hazard !== undefined) return entry;
+  const { hazard, why }: EveryStep = entry.observed;
+  if (hazard !== undefined || why === undefined) return entry;
   const codes = [...why.matchAll(/\[([FI]\d+)\]/g)].map(([, code]) => code);
   const derived: EveryStep = {
     hazard: codes.find((code) => code !== "F53") ?? codes[0],
