@@ -6,7 +6,16 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 import { MUTATIONS } from "./mutations.ts";
 
-const PARTS = ["components", "rehearsal", "test", "docs", "index.ts", "config.ts", "program.cjs"];
+const PARTS = [
+  "components",
+  "rehearsal",
+  "test",
+  "docs",
+  "index.ts",
+  "config.ts",
+  "program.cjs",
+  "program.mjs",
+];
 const SETTINGS = ["package.json", "package-lock.json", "tsconfig.json", "Pulumi.yaml", "README.md"];
 
 /**
