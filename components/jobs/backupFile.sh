@@ -18,7 +18,7 @@ EXIT_NO_BACKUP_COPY=22
 EXIT_MISSING_TOOL=29
 EXIT_NOT_FETCHED=41
 
-[ -f "$KEEP/backup.manifest" ] && [ -f "$KEEP/backup/core/_keyring" ] || finish "$EXIT_NO_BACKUP_COPY" '{"problem":"no-copy"}'
+[ -f "$KEEP/backup.manifest" ] && [ -f "$KEEP/backup/$FIRST_FILE" ] || finish "$EXIT_NO_BACKUP_COPY" '{"problem":"no-copy"}'
 
 send_with_nc() {
   require_tools "$EXIT_MISSING_TOOL" grep gzip nc tar

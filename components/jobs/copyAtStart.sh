@@ -13,7 +13,7 @@ set -eu
 # shellcheck source=guardFiles.sh
 . /job/guardFiles.sh
 
-# The codes with which carry.sh reports a file storage that was already damaged, missing or out of date.
+# The codes with which carry.sh reports an old store that was already damaged, missing or out of date.
 CODES_OF_UNSOUND_SOURCE=' 21 22 25 26 37 38 '
 
 # A folder on the node's disk, which outlasts a restart of the container. While it has the file `unfinished`, the
@@ -26,7 +26,7 @@ explain_failure() {
   echo "OpenBao was not started, because its data could not be copied to Raft: ${cause:-the copy ended with exit code $1}$why."
   case $CODES_OF_UNSOUND_SOURCE in
     *" $1 "*) echo 'The copy has deleted none of your data.' ;;
-    *) echo 'Your data is intact: the file storage on this volume has everything that the old server wrote.' ;;
+    *) echo 'Your data is intact: the old store on this volume has everything that the old server wrote.' ;;
   esac
   cat /job/advice
 }
@@ -52,7 +52,7 @@ if [ -f "$DISK/unfinished" ]; then
 fi
 : > "$DISK/unfinished"
 
-echo 'Copying the file storage to Raft. OpenBao starts when every entry has been verified.'
+echo 'Copying the data to Raft. OpenBao starts when every entry has been verified.'
 # The first process of a container gets only the signals that it traps, and a shell runs a trap only while it waits.
 trap 'exit "$EXIT_TERMINATED"' TERM
 /bin/sh /job/carry.sh &

@@ -2,10 +2,10 @@
 # Sets or removes the files that keep a server from starting on the wrong store on the volume of openbao-0
 # (see guardFiles.sh). A server that is already running ignores both files.
 #   GUARD=raft  Sets the guard, so that no server starts on Raft until carry.sh has put the real store there.
-#   GUARD=file  Sets the fence file, so that no server starts on the file storage. The result shows whether its issuers have changed.
+#   GUARD=file  Sets the fence file, so that no server starts on the old store. The result shows whether its issuers have changed.
 #   GUARD=none  Removes both.
-# Marker files in $KEEP: it writes and removes guard and lock (guardFiles.sh), and reads carried (carry.sh). It also
-# removes the copies that a killed fileCopy.sh or trial.sh has left.
+# Marker files in $KEEP: it writes and removes guard and lock (guardFiles.sh) and newest-log (store.sh of PebbleDB), and reads
+# carried (carry.sh). It also removes the copies that a killed fileCopy.sh or trial.sh has left.
 set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
@@ -18,10 +18,9 @@ require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp cut date df mkdir mv rm sha256
 # shellcheck source=guardFiles.sh
 . /job/guardFiles.sh
 
-# The fence file, which keeps a server from starting on file storage, is set even if the file storage is gone,
-# as it is after stage cleanup. It then keeps a server with the old configuration from being initialised as an
-# empty one.
-[ "$GUARD" = file ] || [ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
+# The fence file is set even if the old store is gone, as it is after stage cleanup. It then keeps a server with the old
+# configuration from being initialised as an empty one.
+[ "$GUARD" = file ] || has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
 case $GUARD in
   raft)
     remove_partial_copies || true
@@ -32,8 +31,7 @@ case $GUARD in
     fi
     has_guard || require_room "$EXIT_NO_SPACE" 1024 0
     install_blocker guard "$DATA/vault.db"
-    # The server never syncs its entries. Whatever is synced now is safe, and does not prolong the outage.
-    flush_volume
+    prepare_for_stop
     ;;
   file)
     set_fence
@@ -43,6 +41,7 @@ case $GUARD in
     remove_partial_copies || true
     remove_blocker guard "$DATA/vault.db"
     lift_fence
+    rm -f "$KEEP/newest-log"
     ;;
 esac
 finish "$EXIT_OK" "{\"guard\":\"$GUARD\"}"

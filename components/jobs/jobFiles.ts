@@ -2,26 +2,23 @@ import type { V1Volume } from "@kubernetes/client-node";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../config/projectRoot.ts";
-import { SOURCE_KINDS } from "../sources/sourceKinds.ts";
+import type { SourceKind, SourceStore } from "../sources/sourceKind.ts";
+import { FILES_AT_ROOT } from "../sources/fileStorage/fileStorage.ts";
 
-/** The scripts that know the files of a kind of source are in its folder. In a pod, all are in /job. */
-export const SCRIPT_FOLDERS = ["jobs", ...SOURCE_KINDS.map(({ folder }) => `sources/${folder}`)].map(
-  (folder) => join(PROJECT_ROOT, "components", folder),
-);
-
-/** Returns the path of a Job's script. @throws Error unless exactly one folder has it */
-export function scriptPath(name: string): string {
-  const [path, other] = SCRIPT_FOLDERS.map((folder) => join(folder, name)).filter(existsSync);
-  if (path === undefined || other !== undefined)
-    throw new Error(`expected one script ${name}; this is a bug`);
-  return path;
+/** Returns the folders with the scripts for this kind of old store. In a pod, all scripts are in /job. */
+export function scriptFolders({ folder }: SourceKind): string[] {
+  return ["jobs", `sources/${folder}`].map((one) => join(PROJECT_ROOT, "components", one));
 }
 
-/**
- * Scripts that every Job needs: each script sources prelude.sh, which sources the replacements for find,
- * xargs and cmp.
- */
-const SHARED = ["prelude.sh", "bashTools.sh"];
+/** Returns the path of a Job's script. @throws Error unless exactly one folder has it */
+export function scriptPath(name: string, kind = FILES_AT_ROOT.kind): string {
+  const [path, other] = scriptFolders(kind)
+    .map((folder) => join(folder, name))
+    .filter(existsSync);
+  if (path === undefined || other !== undefined)
+    throw new Error(`expected one script ${name} for ${kind.name}; this is a bug`);
+  return path;
+}
 
 /** Prefix of the pod annotations that contain a Job's files. */
 const FILE_ANNOTATION = "openbao-raft-migration/";
@@ -52,24 +49,33 @@ export function filesVolume(
 
 interface Scripts {
   readonly script: string;
-  readonly sourcedScripts?: readonly string[];
+  readonly source?: SourceStore | undefined;
   readonly files?: Readonly<Record<string, string>>;
 }
 
+/** Matches a command that sources or runs another script. */
+const USES_SCRIPT = /(?<=(?:\.|\/bin\/sh) \/job\/)\w+\.sh/g;
+
 /**
- * Reads a Job's script and the scripts that it sources, and returns their texts by file
- * name. It skips a script that the Job brings in its own `files`.
+ * Returns a Job's script and all that it uses, by file name, and the file that names the folder of the old store. It skips a
+ * script that the Job brings in its own `files`.
  */
-export function readJobScripts({ script, sourcedScripts = [], files }: Scripts): Record<string, string> {
-  const own = [script, ...sourcedScripts, ...SHARED].filter((name) => files?.[name] === undefined);
-  return Object.fromEntries(own.map((name) => [name, scriptText(name)]));
+export function readJobScripts({ script, source = FILES_AT_ROOT, files }: Scripts): Record<string, string> {
+  const texts: Record<string, string> = source.folder === "" ? {} : { folder: source.folder };
+  // The loop also visits the names that it adds.
+  const names = new Set([script]);
+  for (const name of names) {
+    const text = files?.[name] ?? (texts[name] = scriptText(name, source.kind));
+    for (const [used] of text.matchAll(USES_SCRIPT)) names.add(used);
+  }
+  return texts;
 }
 
 /** The gate builds every Job for its dry runs, and the Jobs share most of their scripts. */
 const scriptTexts = new Map<string, string>();
 
-function scriptText(name: string): string {
-  const text = scriptTexts.get(name) ?? readFileSync(scriptPath(name), "utf8");
-  scriptTexts.set(name, text);
-  return text;
+function scriptText(name: string, kind: SourceKind): string {
+  return scriptTexts.getOrInsertComputed(`${kind.folder}/${name}`, () =>
+    readFileSync(scriptPath(name, kind), "utf8"),
+  );
 }

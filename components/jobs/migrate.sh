@@ -4,34 +4,8 @@
 #
 # Marker files in $KEEP: it reads raft-tls and raft-tls.sum (trial.sh), and writes none.
 
-# shellcheck source=storageFiles.sh
-. /job/storageFiles.sh
 # shellcheck source=view.sh
 . /job/view.sh
-
-# Reads paths that end in .temp from standard input, and prints those that a crash has left behind. $1 is the
-# folder of the file storage.
-#
-# The server writes each entry as NAME.temp and then renames it, but a user may also give an entry a name that
-# ends in .temp. The server and migrate treat any complete file as an entry, so such a file is migrated. A
-# .temp file is a leftover in three cases:
-# - It is incomplete or malformed.
-# - It is in a folder in which only the server chooses the names.
-# - An entry NAME exists beside it. Writing NAME overwrites NAME.temp, also in the verification copy of
-#   carry.sh.
-filter_crash_leftovers() {
-  while IFS= read -r temp; do
-    inside=${temp#"$1"/}
-    # A file outside OpenBao's own places may be the user's, and is never reported as damaged.
-    ! grep -qxF -e "$inside" "$OUTSIDE" 2> /dev/null || continue
-    case ${inside#namespaces/*/} in
-      core/plugin-catalog/* | sys/token/roles/*) ;;
-      core/* | sys/expire/* | sys/token/*) printf '%s\n' "$temp" && continue ;;
-    esac
-    { [ ! -f "${temp%.temp}" ] && [ -r "$temp" ] && [ -s "$temp" ] && ! grep -aqvE "$ENTRY_PATTERN\$" "$temp" 2> /dev/null; } ||
-      printf '%s\n' "$temp"
-  done
-}
 
 # Prints the SHA-256 and path of each mount table of the file storage in folder $1, sorted. File storage keeps
 # each table of each namespace in a single entry. A folder such as namespaces/UUID.bak is the user's.
@@ -42,6 +16,24 @@ hash_mount_tables() {
       [ ! -f "$folder/_$name" ] || sha256sum "$folder/_$name"
     done
   done) | sort
+}
+
+# Prints the SHA-256 and path of each entry of Raft's mount tables in folder $1, sorted. On Raft and on PebbleDB, a mount
+# table is a folder with one entry for each mount.
+hash_raft_mount_tables() {
+  (cd "$1" && for folder in core namespaces/*/core; do
+    for name in mounts auth local-mounts local-auth; do
+      [ ! -d "$folder/$name" ] || find "$folder/$name" -type f -exec sha256sum '{}' +
+    done
+  done) | sort
+}
+
+# Removes the mount tables of both formats from the entries in folder $1, and copies those in folder $2 there.
+exchange_mount_tables() {
+  for folder in "$1"/core "$1"/namespaces/*/core; do
+    for name in mounts auth local-mounts local-auth; do rm -rf "${folder:?}/$name" "$folder/_$name"; done
+  done
+  cp -R "$2/." "$1/"
 }
 
 # Replaces the links to the mount tables in $VIEW, the folder that `bao operator migrate` reads, with links to
@@ -102,13 +94,13 @@ now_ms() {
 # not stored, so it affects no server (docs/adr/0015-no-election-in-the-outage.md).
 ONE_25TH=25940733853654057
 
-# Runs `bao operator migrate` with the config $1 and the log file $2. It succeeds only if migrate prints its
-# success message, because migrate's exit status is 0 after a failure, too.
+# Runs `bao operator migrate` with the config $1 and the log file $2, on $3 entries at a time. It succeeds only if migrate
+# prints its success message, because migrate's exit status is 0 after a failure, too.
 run_migrate() {
   config=$WORK/used-${1##*/}
   for multiplier in "$ONE_25TH" 1; do
     sed "s|\"/scratch/|\"$WORK/|; s|performance_multiplier = .*|performance_multiplier = \"$multiplier\"|" "$1" > "$config" 2> "$2" || return 1
-    bao operator migrate -config="$config" -max-parallel=256 > "$2.out" 2> "$2" || true
+    bao operator migrate -config="$config" -max-parallel="${3:-256}" > "$2.out" 2> "$2" || true
     ! grep -q '^Success! All of the keys have been migrated' "$2.out" || return 0
     # A 32-bit build refuses the number, before it has written anything.
     grep -qF "\"$ONE_25TH\"" "$2" || return 1
@@ -116,13 +108,14 @@ run_migrate() {
   return 1
 }
 
-# Copies the entries of the Raft store in folder $1, which migrate may modify, into $WORK/files as file
-# storage. The log is $WORK/files.log.
-raft_to_files() {
-  mkdir -p "$WORK/files"
-  printf 'storage_source "raft" {\n  path = "%s"\n  node_id = "copy"\n}\nstorage_destination "file" {\n  path = "%s"\n}\n' \
-    "$1" "$WORK/files" > "$WORK/files.hcl"
-  run_migrate "$WORK/files.hcl" "$WORK/files.log"
+# Copies the entries of the store of type $1 in folder $2, which migrate may modify, into a new store of type $3 in folder $4.
+# The log is $4.log. Files are written in the order of their names, because writing NAME overwrites the file of NAME.temp.
+copy_store() {
+  mkdir -p "$4" && {
+    printf 'storage_source "%s" {\n  path = "%s"\n  node_id = "copy"\n}\n' "$1" "$2"
+    printf 'storage_destination "%s" {\n  path = "%s"\n}\n' "$3" "$4"
+  } > "$4.hcl" || return
+  if [ "$3" = file ]; then run_migrate "$4.hcl" "$4.log" 1; else run_migrate "$4.hcl" "$4.log"; fi
 }
 
 # Prints migrate's log $1 without the records of copied entries. After a failure, migrate goes on logging the
@@ -153,4 +146,33 @@ classify_failure() {
     fi
   done
   echo other
+}
+
+# Succeeds if one of the file sizes on standard input is too large for Raft's max_entry_size. A file contains its value in base64, and Raft
+# adds up to 33 KiB for the key. run/entrySize.ts plans the limit by the same rule.
+has_oversized_entry() {
+  limit=$(awk -F '"' '/max_entry_size/ { print $2 }' /job/forth.hcl)
+  awk -v limit="$limit" '$1 * 3 / 4 + 33 * 1024 > limit + 0 { found = 1 } END { exit !found }'
+}
+
+# Prints the number of copied entries in the part of migrate's log that is on standard input.
+count_copied() {
+  grep -cF 'copied key' || true
+}
+
+# Waits for the process $1, which copies entries to Raft, and has its exit status. The program reads the lines "@total" and
+# "@copied" from the pod's log, to show the progress. migrate's log stays open, so that each round reads only its new lines.
+wait_with_progress() {
+  (
+    copied=0
+    while sleep 3 > /dev/null 2>&1; do
+      copied=$((copied + $(count_copied)))
+      echo "@copied $copied"
+    done < "$WORK/forth.log"
+  ) &
+  progress_pid=$!
+  copy_status=0
+  wait "$1" || copy_status=$?
+  kill "$progress_pid" 2> /dev/null || true
+  return "$copy_status"
 }

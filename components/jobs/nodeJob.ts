@@ -55,8 +55,8 @@ export interface NodeJob {
   readonly name: string;
   /** The script that the Job runs: the name of a script (jobFiles.ts), or a key of `files`. */
   readonly script: string;
-  /** The scripts that the script sources. */
-  readonly sourcedScripts?: readonly string[];
+  /** The old store, whose kind selects among the scripts below sources/. @default a file storage */
+  readonly source?: SourceStore | undefined;
   /**
    * Additional files for the script's folder, as file name -> text. They are stored in pod annotations, so
    * they must not contain secrets.

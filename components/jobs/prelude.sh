@@ -5,6 +5,9 @@
 #   $KEEP  The folder on that volume for marker files, which record how far a script got. Each script's header lists its markers.
 #   $WORK  The pod's work folder, which is lost when the pod ends.
 #
+# What depends on the kind of the old store is in the scripts below sources/. Each kind has scripts of the same names, and a Job
+# gets those of the user's store. store.sh is the first of them.
+#
 # The scripts follow one rule, so that a power failure is no worse than a kill: data is synced before the
 # marker that declares it complete gets its name, and the folder is synced after the rename.
 #
@@ -16,10 +19,12 @@ KEEP=$DATA/.openbao-raft-migration
 # shellcheck disable=SC2034 # The scripts that source this file use it.
 WORK=${WORK_FOLDER:-/scratch}
 # shellcheck disable=SC2034 # The scripts that source this file use them.
-EXIT_OK=0 EXIT_TERMINATED=143
+EXIT_OK=0 EXIT_TERMINATED=143 UUID_GLOB='????????-????-????-????-????????????'
 
 # shellcheck source=/dev/null # bashTools.sh is checked separately, as bash.
 [ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
+# shellcheck source=store.sh
+. /job/store.sh
 
 # Ends the script with exit code $1 and JSON result $2. The result goes to the pod's termination message, and
 # also to the log, where the program sees it sooner.
@@ -28,6 +33,11 @@ finish() {
   printf '%s' "$2" > /dev/termination-log
   echo "@result $1 $2"
   exit "$1"
+}
+
+# Prints $1 as plain text for a JSON string. Control characters, double quotes and backslashes become "?".
+as_json_text() {
+  printf '%s' "$1" | tr '\000-\037\177"\134' '?'
 }
 
 # A script that has to clean up before it ends redefines this function.
@@ -43,13 +53,13 @@ require_tools() {
   done
 }
 
-# Ends the script with exit code $1 if it cannot enter the folders of the file storage, which would otherwise
-# look empty. The test really enters each folder, because the shell's own tests assume that root may do
+# Ends the script with exit code $1 if it cannot enter the volume or the folder of the old store, which would
+# otherwise look empty. The test really enters each folder, because the shell's own tests assume that root may do
 # everything, which is false for root without capabilities.
 require_access() {
-  for folder in "$DATA" "$DATA/core"; do
+  for folder in "$DATA" "${FENCE%/*}"; do
     [ ! -e "$folder" ] || (cd "$folder") 2> /dev/null ||
-      finish "$1" "{\"problem\":\"closed-folder\",\"folder\":\"$folder\",\"owner\":$(stat -c %u "$folder"),\"readBy\":$(id -u)}"
+      finish "$1" "{\"problem\":\"closed-folder\",\"folder\":\"$(as_json_text "$folder")\",\"owner\":$(stat -c %u "$folder"),\"readBy\":$(id -u)}"
   done
 }
 
@@ -82,14 +92,18 @@ move_empty_raft_store() {
   flush "$aside" "$DATA"
 }
 
-# Prints one SHA-256 over the files in which the file storage keeps the issuers of identity tokens, or nothing if it has none.
-hash_issuer_files() (
-  cd "$DATA" || exit
-  sums=$(for file in logical/*/oidc_tokens/_config namespaces/*/logical/*/oidc_tokens/_config; do
-    [ ! -f "$file" ] || sha256sum "$file"
-  done 2> /dev/null | sort)
-  [ -z "$sums" ] || printf '%s' "$sums" | sha256sum | cut -d' ' -f1
-)
+# Succeeds if the top-level name $1 belongs to Raft, to this program or to the file system.
+is_reserved_name() {
+  case $1 in vault.db | raft | node-id | "${KEEP##*/}" | lost+found | .snapshot | .snapshots | .zfs) return 0 ;; esac
+  return 1
+}
+
+# Calls the function $2 with the path of each file, folder and link in folder $1, including the hidden ones.
+for_each_child() {
+  for each_child in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+    { [ ! -e "$each_child" ] && [ ! -L "$each_child" ]; } || "$2" "$each_child" || return
+  done
+}
 
 # Prints the output of sha256sum, from the given files or standard input, with unescaped paths. GNU sha256sum
 # escapes backslashes and carriage returns in a path, and begins that line with a backslash. BusyBox does

@@ -27,14 +27,6 @@ export function fileCopyJob(
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
-    sourcedScripts: [
-      "storageFiles.sh",
-      "view.sh",
-      "migrate.sh",
-      "liveStorage.sh",
-      "liveCopy.sh",
-      "otherFiles.sh",
-    ],
     files: { logs: logs.map((log) => `${log}\n`).join("") },
     ...(mountsAudit && { volumes: ["data", "audit"], env: { AUDIT: "/openbao/audit" } }),
     graceSeconds: REMOVE_COPY_SECONDS,
@@ -52,7 +44,6 @@ export function backupFileJob({ copyTimeoutSeconds }: Timeouts, port: number): N
   return {
     name: "openbao-raft-backup-file",
     script: "backupFile.sh",
-    sourcedScripts: ["tarArchive.sh"],
     env: { PORT: String(port) },
     readOnly: true,
     timeoutSeconds: copyTimeoutSeconds,
@@ -72,7 +63,6 @@ export function keyProofJob(
   return {
     name: "openbao-raft-key-proof",
     script: "keyProof.sh",
-    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "liveStorage.sh"],
     files: { offset: String(offset) },
     readOnly: true,
     besideServer: true,
@@ -116,18 +106,6 @@ export function trialJob(
   return {
     name: TRIAL,
     script: "trial.sh",
-    sourcedScripts: [
-      "storageFiles.sh",
-      "view.sh",
-      "migrate.sh",
-      "liveStorage.sh",
-      "liveCopy.sh",
-      "serve.sh",
-      "tryConfig.sh",
-      "timedCopy.sh",
-      "unloadedMounts.sh",
-      "testFiles.sh",
-    ],
     graceSeconds: REMOVE_COPY_SECONDS,
     sourceAt: TRIAL_SOURCE,
     timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 4 * unsealTimeoutSeconds : 0),
@@ -147,7 +125,6 @@ export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
   return {
     ...job,
     script: "trialBack.sh",
-    sourcedScripts: ["storageFiles.sh", "view.sh", "migrate.sh", "serve.sh", "fromRaft.sh"],
   };
 }
 
@@ -167,7 +144,6 @@ export function drillJob(
   return {
     ...job,
     script: "drill.sh",
-    sourcedScripts: ["serve.sh", "testFiles.sh"],
     ordinal,
     serverImage,
     readOnly: true,
@@ -186,7 +162,6 @@ export function configTrialJob(
   return {
     name: TRIAL,
     script: "configTrial.sh",
-    sourcedScripts: ["serve.sh", "tryConfig.sh"],
     volumes: [],
     timeoutSeconds: podTimeoutSeconds,
     ...options,
@@ -225,7 +200,6 @@ export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: s
   return {
     name: "openbao-raft-guard",
     script: "guard.sh",
-    sourcedScripts: ["fence.sh", "guardFiles.sh"],
     files: { guard: GUARD_TEXT, lock: FENCE },
     env: { GUARD: guard },
     timeoutSeconds: podTimeoutSeconds,
@@ -266,15 +240,6 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    sourcedScripts: [
-      "storageFiles.sh",
-      "view.sh",
-      "migrate.sh",
-      "liveStorage.sh",
-      "fence.sh",
-      "guardFiles.sh",
-      "carriedFiles.sh",
-    ],
     files: { ...files, guard: GUARD_TEXT, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
@@ -292,7 +257,6 @@ export function carryBackJob(aside: NodeJob, memory: boolean): NodeJob {
   const env = { KEEP_WRITES: "yes", ...(memory && FEWER_COLLECTIONS) };
   return {
     ...aside,
-    sourcedScripts: [...(aside.sourcedScripts ?? []), "carryBack.sh", "fromRaft.sh"],
     env,
     memory,
   };
@@ -329,7 +293,6 @@ export function oldRaftAsideJob(
   return {
     name: "openbao-raft-set-aside",
     script: "setOldRaftAside.sh",
-    sourcedScripts: ["fence.sh", "guardFiles.sh"],
     files: { lock: FENCE },
     timeoutSeconds: copyTimeoutSeconds,
     ...options,

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Functions with which trial.sh copies a file storage to Raft and back, and measures how long carry.sh will need on this
-# node. Beside each copy they do the kind of work that carry.sh does there, because on a small node, or under a CPU
-# limit, that work competes with the copy. No marker file is read or written.
+# Functions with which trial.sh copies entries to Raft and back, and measures how long carry.sh will need on this
+# node. Beside each copy they do the kind of work that carry.sh does there (trialCopy.sh), because on a small node, or
+# under a CPU limit, that work competes with the copy. No marker file is read or written.
 
 EXIT_COPY_FAILED=30
 EXIT_COPY_BACK_FAILED=31
@@ -17,41 +17,21 @@ timed_beside() {
   copy_ms=$((copy_ms + $(now_ms) - timer))
 }
 
-walk_storage_twice() {
-  measure_storage
-  on_volume find_entries | sort
-}
-
 # Copies $VIEW to a Raft store in $WORK/raft, and writes OpenBao's output to the file $1.
 # It sets $copied to the number of entries, and $copy_ms to the duration of this copy.
 # shellcheck disable=SC2034 # trial.sh reads $copied.
 copy_to_raft() {
   copy_ms=0
   mkdir -p "$WORK/raft" "$WORK/back"
-  timed_beside walk_storage_twice run_migrate /job/forth.hcl "$1" ||
+  timed_beside work_beside_copy run_migrate /job/forth.hcl "$1" ||
     finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$1")\"}"
   copied=$(grep -c 'copied key' "$1" || true)
-  store_bytes=$(stat -c %s "$WORK/raft/vault.db" "$WORK/raft/raft/raft.db" | awk '{ n += $1 } END { printf "%.0f", n }')
 }
 
 # Copies the Raft store back into files in $WORK/back.
 copy_to_files() {
-  timed_beside walk_storage_twice run_migrate /job/back.hcl "$WORK/back.log" ||
+  timed_beside work_beside_copy run_migrate /job/back.hcl "$WORK/back.log" ||
     finish "$EXIT_COPY_BACK_FAILED" "{\"problem\":\"proof-failed\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
-}
-
-hash_raft_store() {
-  sha256sum "$WORK/raft/vault.db" "$WORK/raft/raft/raft.db" "$WORK/raft/vault.db"
-}
-
-hash_copied_files() {
-  { find "$WORK/back" -type f -print0 | xargs -0 -r sha256sum | sort; } > /dev/null 2>&1 || true
-}
-
-# Times the reading of both copies, as the verification of carry.sh does it, and their removal.
-hash_and_remove_copies() {
-  timed_beside hash_raft_store hash_copied_files
-  timed_beside measure_storage rm -rf "$WORK/raft" "$WORK/back"
 }
 
 # The trial writes only this much to the volume, because the running server needs the free space.
@@ -72,6 +52,7 @@ time_write() {
 
 # Prints the milliseconds that the volume will need for the Raft store and the marker files.
 estimate_disk_ms() {
+  store_bytes=$(stat -c %s "$WORK/raft/vault.db" "$WORK/raft/raft/raft.db" | awk '{ n += $1 } END { printf "%.0f", n }')
   sync_ms=$(time_write 1)
   sample_ms=$(time_write "$SAMPLE_BYTES")
   echo "$((SYNCS * sync_ms + (sample_ms > sync_ms ? sample_ms - sync_ms : 0) * store_bytes / SAMPLE_BYTES))"

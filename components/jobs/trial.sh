@@ -1,16 +1,16 @@
 #!/bin/sh
-# Runs the trial migration on a copy of the file storage, while the real server may be running. It does not
+# Runs the trial migration on a copy of the old store, while the real server may be running. It does not
 # change the source. If the Job has the config that the server will get on Raft, OpenBao judges that first (tryConfig.sh).
 # It then tests whether the pod has the files that a server needs beside its storage entries (testFiles.sh).
 #
-# 1. Copy the file storage to $KEEP/trial, with hard links if possible. Refuse if the volume has no room for it.
+# 1. Freeze the entries of the old store as files in the folder $COPY (trialCopy.sh).
 # 2. Migrate that copy to Raft in the work folder.
 # 3. Start a server on it twice. Each time, the program unseals the server, checks it and seals it again
 #    (serve.sh).
 # 4. Copy the Raft store back into files, and save the mount tables and Raft's TLS keyring for carry.sh. If /job/unloaded
 #    lists any mounts, start a further server that has their entries, but does not load them (unloadedMounts.sh).
 # 5. Complete the times from which the program estimates the outage (timedCopy.sh).
-# 6. Log the result after "@facts", and start the last server, on the same copy as file storage. This is the
+# 6. Log the result after "@facts", and start the last server, on the same copy in the old storage. This is the
 #    control, with which the program compares the migrated copy. The program then deletes the Job.
 #
 # With ONLY_CONTROL=yes it skips 2 to 5, and leaves the marker files of the last trial as they are.
@@ -20,7 +20,8 @@
 # mounts except those that /job/quiet lists.
 #
 # Marker files in $KEEP that it writes for carry.sh. The entries in them are still encrypted:
-#   tables/                 The mount tables after the second start. They are saved only if a child namespace has its own.
+#   tables/                 The mount tables after the second start. They are saved only if a child namespace has one
+#                           in the format of file storage.
 #   tables.replaced         The SHA-256 and path of the tables that those replace. It is written once tables/ is on the disk.
 #   raft-tls                The TLS keyring that the server made for Raft.
 #   raft-tls.sum            The SHA-256 of raft-tls, of core/_keyring, and of each witness (migrate.sh). Earlier releases
@@ -35,17 +36,11 @@ EXIT_NO_KEYRING=22
 EXIT_NO_SPACE=24
 EXIT_MISSING_TOOL=29
 
-# The copy of the file storage on which the migration is tried, reached through a second, read-only mount of
-# the data volume.
-COPY=/openbao/source/.openbao-raft-migration/trial
-
 require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep head kill ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
-# shellcheck source=liveStorage.sh
-. /job/liveStorage.sh
-# shellcheck source=liveCopy.sh
-. /job/liveCopy.sh
+# shellcheck source=signals.sh
+. /job/signals.sh
 # shellcheck source=serve.sh
 . /job/serve.sh
 # shellcheck source=tryConfig.sh
@@ -56,38 +51,26 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep
 . /job/unloadedMounts.sh
 # shellcheck source=testFiles.sh
 . /job/testFiles.sh
+# shellcheck source=trialCopy.sh
+. /job/trialCopy.sh
 
 [ ! -f /job/config-0.hcl ] || try_config
 [ ! -s /job/plugins.hcl ] || download_plugins
 [ ! -s /job/tests ] || test_files
 
-# --- 1. Copy the file storage ---
+# --- 1. Freeze the entries ---
 not_copied='{"problem":"no-space","what":"the copy could not be written"}'
 clean_up_with remove_trial_copy
 remove_partial_copies || finish "$EXIT_NO_SPACE" "$not_copied"
-[ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
-# Hard links need the room of a full copy, too, because they keep each file that the server replaces meanwhile.
-# 16 MiB stay free for the server's new entries and the mount tables.
-measure_storage
-require_room "$EXIT_NO_SPACE" "$((used + 16384))" "$used_inodes"
-
-copy_as() {
-  remove_trial_copy && mkdir -p "$KEEP/trial" && copy_storage "$KEEP/trial" "$1"
-}
+has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
 frozen_at=$(date +%s)
-# Hard links are as good as a copy, because the server never modifies a file of its storage: it replaces the
-# file. Not every volume supports them.
-copy_as links || copy_as files || finish "$EXIT_NO_SPACE" "$not_copied"
-remove_unfinished_writes "$KEEP/trial"
-
+freeze_entries
 build_isolated_view "$COPY"
 
-# Logs the result $1, runs a server on the copy as file storage, and ends the script.
+# Logs the result $1, runs a server on the copy in the old storage, and ends the script.
 serve_control() {
-  interruptible cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
-    finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
-  # After the cutover, the copy has the fence file.
-  rm -f "$WORK/file/core/_migration"
+  interruptible make_control_store ||
+    finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/file.log")\"}"
   # All work on the data volume ends here, because the program may delete the Job at any moment from now on.
   rm -rf "$KEEP/trial"
   echo "@facts $1"
@@ -113,8 +96,8 @@ checked_at=$(date +%s)
 copy_to_files
 saved_tables=0
 rm -rf "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
-hash_mount_tables "$COPY" > "$WORK/tables"
-if grep -q '  namespaces/' "$WORK/tables"; then
+hash_source_tables "$COPY" > "$WORK/tables"
+if hash_mount_tables "$COPY" | grep -q '  namespaces/'; then
   (cd "$WORK/back" && for folder in core namespaces/*/core; do
     for name in mounts auth local-mounts local-auth; do
       [ ! -d "$folder/$name" ] || { mkdir -p "$KEEP/tables.partial/$folder" && cp -R "$folder/$name" "$KEEP/tables.partial/$folder/"; } || exit
@@ -130,27 +113,13 @@ fi
 # Save Raft's TLS keyring, and the checksums with which carry.sh checks that it is still usable. Errors are
 # ignored, because the migration also works without the keyring.
 { cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && { tls_sums "$COPY" && list_tls_witnesses "$COPY"; } > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
-mounts=$(hash_mount_tables "$COPY" | sha256sum | cut -d' ' -f1)
+mounts=$(sha256sum < "$WORK/tables" | cut -d' ' -f1)
 facts="\"copied\":$copied,\"frozenAt\":$frozen_at,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables"
 [ ! -s /job/unloaded ] || serve_unloaded_mounts
 
 # --- 5. Complete the times ---
-# If the isolated copy lacks many entries, such as leases or certificates, all entries are copied for the times alone.
-# No server starts on that copy.
-total=$(find "$KEEP/trial" -type f -name '_*' | wc -l)
-if [ "$total" -gt "$((copied * 5 / 4))" ]; then
-  rm -rf "$WORK/raft" "$WORK/back"
-  mv "$VIEW" "$WORK/isolated"
-  build_view "$COPY"
-  copy_to_raft "$WORK/timing.log"
-  copy_to_files
-  rm -rf "$VIEW"
-  mv "$WORK/isolated" "$VIEW"
-fi
-disk_ms=$(estimate_disk_ms)
-hash_and_remove_copies
-[ "$copied" -eq 0 ] || copy_ms=$((copy_ms * total / copied))
+complete_times
 facts="{$facts,\"copyMs\":$copy_ms,\"diskMs\":$disk_ms,\"startCpuMs\":$start_cpu_ms}"
 
-# --- 6. Start a server on the copy as file storage ---
+# --- 6. Start a server on the copy in the old storage ---
 serve_control "$facts"

@@ -1,4 +1,4 @@
-// Describes the files that only the first server's volumes hold. sources/fileStorage/otherFiles.sh lists them during step file-copy.
+// Describes the files that only the first server's volumes hold. jobs/otherFiles.sh lists them during step file-copy.
 import { prose } from "../text/prose.ts";
 import { clean } from "../text/text.ts";
 

@@ -68,9 +68,8 @@ export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<
   const settings = await withJobResources(kube, input, current);
   const obstacle = await copyInPodObstacle(kube, settings, current, job);
   if (obstacle !== undefined) return obstacle;
-  const sourcedScripts = [job.script, ...(job.sourcedScripts ?? [])];
   const files = Object.entries({
-    ...readJobScripts({ script: "copyAtStart.sh", sourcedScripts }),
+    ...readJobScripts({ script: "copyAtStart.sh", source: job.source }),
     ...job.files,
   });
   const expectedFiles = {

@@ -21,3 +21,10 @@ export interface SourceKind extends Versions {
   /** The free space for the backup copy, the Raft store and a margin, as a multiple of the store's size. */
   readonly roomFactor: number;
 }
+
+/** The store that a server had before the migration. */
+export interface SourceStore {
+  readonly kind: SourceKind;
+  /** Its folder, relative to the root of the data volume. It is empty for the root itself. */
+  readonly folder: string;
+}

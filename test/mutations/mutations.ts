@@ -17,7 +17,7 @@ export interface Mutation {
 
 const GATE = "test/components/gate/checks/checks.test.ts";
 const ADVICE = "test/components/gate/status/advice.property.test.ts";
-const CARRY = "components/jobs/carry.sh";
+const CARRY = "components/sources/fileStorage/carry.sh";
 const CARRY_TEST = "test/components/jobs/carry/script.test.ts";
 
 /** Every known bug with its guard; mutations.test.ts has the list of bugs. */
@@ -280,7 +280,7 @@ export const MUTATIONS: readonly Mutation[] = [
     bug: "stale migrate lock",
     says: "the old server does not start after a rollback, because a migration lock is still in its store",
     guard: "components/jobs/rollbackAside.sh",
-    find: '  move_aside "$DATA/core/_migration"\n',
+    find: '  move_aside "$FENCE"\n',
     by: "",
     test: "test/components/jobs/rollbackAside.test.ts",
     red: /moves aside the lock of a killed migrate/,

@@ -23,7 +23,7 @@ function assertPasses(linter: string, files: readonly string[]): void {
 needs("shellcheck").describe("the shell scripts", () => {
   it("pass shellcheck", () => {
     const scripts = findFiles(["components", "rehearsal", "test"], ".sh");
-    assert.ok(scripts.includes("components/jobs/carry.sh"));
+    assert.ok(scripts.includes("components/jobs/trial.sh"));
     assertPasses("shellcheck", [".ci/run", ...scripts]);
   }).timeout(300_000);
 });

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Compares the file storage with what carry.sh copied to Raft, and repairs what a power failure has damaged.
-# carry.sh and rollbackAside.sh source this file after migrate.sh and guardFiles.sh, and both define the function
+# carry.sh and rollbackAside.sh source this file after migrate.sh and promote.sh, and both define the function
 # `write_manifest` for it.
 #
 # File storage never calls fsync, so a power failure can damage its newest entries. carry.sh syncs the entries
@@ -14,26 +14,13 @@
 #
 # Marker files in $KEEP
 #   Reads   carried, carried.manifest, carried.sum, promoting and incoming/ (carry.sh), and backup/ (fileCopy.sh).
-#   Writes  damaged/, which receives each non-empty file that a repair replaces, superseded/, which receives each
-#           verified Raft store that no longer equals the file storage, and the temporary file restoring.
+#   Writes  damaged/, which receives each non-empty file that a repair replaces, and the temporary file restoring.
 
 EXIT_MANIFEST_FAILED=34
 EXIT_FILE_STORAGE_DAMAGED=37
 
-superseded=no
 restored=0
 repair_failure='not on Raft'
-
-# Completes a run of carry.sh that crashed after it had set the fence file, which blocks the old file storage.
-# Only the last rename is missing then, so this function moves the verified vault.db from incoming/ to the
-# root of the volume. In any other state it does nothing.
-complete_promotion() {
-  [ -f "$KEEP/promoting" ] && [ -f "$KEEP/carried" ] && [ -f "$KEEP/incoming/vault.db" ] && [ -f "$DATA/raft/raft.db" ] || return 0
-  has_fence && { has_guard || [ ! -e "$DATA/vault.db" ]; } || return 0
-  [ "$(sha256sum < "$KEEP/incoming/vault.db" | cut -c1-64)" = "$(cut -c1-64 "$KEEP/carried.sum" 2> /dev/null)" ] || return 0
-  mv -f "$KEEP/incoming/vault.db" "$DATA/vault.db"
-  flush "$DATA"
-}
 
 # Succeeds if the file at path $1 of the file storage can be read, and contains no entry.
 is_damaged() {
@@ -88,28 +75,13 @@ compare_files() {
 # the database that it opens.
 read_store() {
   mkdir -p "$WORK/store"
-  if cp "$1" "$WORK/store/vault.db" 2> "$WORK/files.log" && raft_to_files "$WORK/store"; then
+  if cp "$1" "$WORK/store/vault.db" 2> "$WORK/files.log" && copy_store raft "$WORK/store" file "$WORK/files"; then
     rm -rf "$WORK/store"
   else
     repair_failure=$(classify_failure "$WORK/files.log")
     rm -rf "$WORK/store"
     return 1
   fi
-}
-
-# Keeps the verified Raft database $1 in $KEEP/superseded, or ends the script. The folder is named after the
-# content, so that a repeated run keeps it only once.
-keep_superseded_store() {
-  kept_in=$KEEP/superseded/$(sha256sum < "$1" | cut -c1-12)
-  {
-    mkdir -p "$kept_in" && rm -f "$kept_in/vault.db" && { ln "$1" "$kept_in/" || cp "$1" "$kept_in/"; } &&
-      flush "$kept_in/vault.db" "$kept_in" "$KEEP/superseded" "$KEEP"
-  } 2> /dev/null || {
-    rm -rf "$kept_in"
-    [ -f "$KEEP/promoting" ] || rm -rf "$KEEP/incoming"
-    finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
-  }
-  superseded=yes
 }
 
 # Restores the entry at path $2 from a file with the SHA-256 $1, taken from the extracted Raft store or the

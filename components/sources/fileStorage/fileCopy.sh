@@ -10,29 +10,17 @@
 # 4. Rename the copy to backup/. An earlier copy is replaced only if the new one has no damaged entry.
 # storageFiles.sh says which files are entries. The user's files are not copied, and the result names them (otherFiles.sh).
 #
-# Marker files in $KEEP. Each is first written under a name that begins with backup.partial:
-#   backup/          The copy.
-#   backup.begun     An empty file whose time is the start of the copy. Every entry that is not newer has been synced.
-#   backup.manifest  The SHA-256 and path of each entry of the copy. It is written last, and shows that the copy is complete.
-# After a crash, the next run completes the renames if backup.partial.manifest exists, and otherwise deletes
-# the partial copy. Then it makes a new copy. It also reads carried, promoting and guard, which show that
-# Raft's files at the root belong to this program.
+# backupCopy.sh lists the marker files.
 #
 # It never prints the name of an entry, because the names of KV v1 secrets are not encrypted.
 set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
 
-EXIT_FOREIGN_RAFT_STORE=20
 EXIT_MIGRATION_LOCK=21
-EXIT_NO_KEYRING=22
 EXIT_MANIFEST_WITHOUT_KEYRING=23
-EXIT_CANNOT_WRITE=24
-EXIT_CANNOT_READ=25
 EXIT_LINE_BREAK_IN_NAME=26
 EXIT_MISSING_TOOL=29
-
-PARTIAL=$KEEP/backup.partial
 
 # Also require the tools that carry.sh needs for the copy to Raft during the outage, so that a missing tool is
 # found while OpenBao is still available.
@@ -44,13 +32,10 @@ require_tools "$EXIT_MISSING_TOOL" basename cat cmp cp cut date find grep head i
 . /job/liveStorage.sh
 # shellcheck source=liveCopy.sh
 . /job/liveCopy.sh
-# shellcheck source=otherFiles.sh
-. /job/otherFiles.sh
-
-# Fixed results for a volume that cannot be written to. The tools' own error messages are discarded, because
-# they contain the names of entries.
-not_copied='{"problem":"no-space","what":"the copy could not be written"}'
-read_only='{"problem":"read-only"}'
+# shellcheck source=backupCopy.sh
+. /job/backupCopy.sh
+# shellcheck source=usersFiles.sh
+. /job/usersFiles.sh
 
 # Writes the manifest of the file storage in folder $1 to file $2: one line for each entry, with the SHA-256
 # of its encrypted file and its path.
@@ -60,31 +45,11 @@ write_manifest() {
   (cd "$1" && find_entries -print0 | hash_entries) 2> /dev/null | sort > "$2"
 }
 
-# Replaces the earlier backup copy with the complete new one. After a crash, this function can be called
-# again.
-publish() {
-  if [ -d "$PARTIAL" ]; then
-    rm -rf "$KEEP/backup.manifest" "$KEEP/backup.begun" "$KEEP/backup" 2> /dev/null || finish "$EXIT_CANNOT_WRITE" "$read_only"
-    mv "$PARTIAL" "$KEEP/backup"
-  fi
-  [ ! -f "$PARTIAL.begun" ] || mv "$PARTIAL.begun" "$KEEP/backup.begun"
-  mv "$PARTIAL.manifest" "$KEEP/backup.manifest"
-  flush "$KEEP"
-}
-
-require_access "$EXIT_CANNOT_READ"
-clean_up_with remove_partial_backup
-[ ! -s "$PARTIAL.manifest" ] || publish
-remove_partial_copies || finish "$EXIT_CANNOT_WRITE" "$read_only"
-[ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
-# Refuse a leftover lock of `bao operator migrate` and somebody else's Raft store now. carry.sh checks both,
-# too, but only when the server is already stopped (hazards F17, F19).
+begin_backup
+# Refuse a leftover lock of `bao operator migrate` now. carry.sh checks that, too, but only when the server is already
+# stopped (hazard F17).
 [ ! -e "$DATA/core/_migration" ] || finish "$EXIT_MIGRATION_LOCK" '{"problem":"migration-lock"}'
-move_empty_raft_store
-if [ ! -f "$KEEP/carried" ] && [ ! -f "$KEEP/promoting" ] && [ ! -f "$KEEP/guard" ] && { [ -e "$DATA/vault.db" ] || [ -e "$DATA/raft" ]; }; then
-  finish "$EXIT_FOREIGN_RAFT_STORE" '{"problem":"foreign-raft-state"}'
-fi
-
+refuse_foreign_raft_store
 require_readable_entries "$EXIT_CANNOT_READ" "$EXIT_LINE_BREAK_IN_NAME"
 
 # The volume needs room for the backup copy and a margin. Later it also needs bytes for the Raft store, and
@@ -149,10 +114,6 @@ bytes=$(cd "$PARTIAL" && find . -type f -name '_*' -exec stat -c '%s' '{}' + | a
 # A copy with damaged entries does not replace the earlier backup copy, which may have good versions of them. Step
 # file-copy then refuses to continue, because the result reports the damage.
 if [ "$((zero + malformed + temp))" -eq 0 ] || [ ! -f "$KEEP/backup.manifest" ]; then
-  cp "$WORK/copy" "$PARTIAL.new"
-  flush "$PARTIAL.new"
-  mv "$PARTIAL.new" "$PARTIAL.manifest"
-  flush "$KEEP"
-  publish
+  complete_backup "$WORK/copy"
 fi
 finish "$EXIT_OK" "{\"entries\":$count,\"manifest\":\"$digest\",\"moving\":$changed,\"zeroByte\":$zero,\"malformed\":$malformed,\"temp\":$temp,\"bytes\":${bytes% *},\"largest\":${bytes#* },\"freeKiB\":$free$(other_files_fact)}"

@@ -12,6 +12,9 @@ export const FILE_STORAGE: SourceKind = {
   roomFactor: 2.5,
 };
 
+/** A file storage is migrated only from the root of its volume. */
+export const FILES_AT_ROOT: SourceStore = { kind: FILE_STORAGE, folder: "" };
+
 /**
  * Returns true for this storage in particular, as in a question about the versions that have it. To ask whether a server is
  * still on the old store, use `isSource`.

@@ -3,6 +3,9 @@
 # in one rename, so a reader gets either a complete version or the error that the file does not exist. Scripts
 # source this file after migrate.sh. No marker file is read or written.
 
+# shellcheck source=storageFiles.sh
+. /job/storageFiles.sh
+
 # The tools' error messages are matched below, and a damaged file is not text in any encoding.
 export LC_ALL=C
 
@@ -68,6 +71,30 @@ require_readable_entries() {
   read_all_entries
   [ "$unreadable" -eq 0 ] || finish "$1" "{\"problem\":\"unreadable-entries\",\"unreadable\":$unreadable}"
   [ "$line_breaks" -eq 0 ] || finish "$2" "{\"problem\":\"line-break-in-name\",\"entries\":$line_breaks}"
+}
+
+# Reads paths that end in .temp from standard input, and prints those that a crash has left behind. $1 is the
+# folder of the file storage.
+#
+# The server writes each entry as NAME.temp and then renames it, but a user may also give an entry a name that
+# ends in .temp. The server and migrate treat any complete file as an entry, so such a file is migrated. A
+# .temp file is a leftover in three cases:
+# - It is incomplete or malformed.
+# - It is in a folder in which only the server chooses the names.
+# - An entry NAME exists beside it. Writing NAME overwrites NAME.temp, also in the verification copy of
+#   carry.sh.
+filter_crash_leftovers() {
+  while IFS= read -r temp; do
+    inside=${temp#"$1"/}
+    # A file outside OpenBao's own places may be the user's, and is never reported as damaged.
+    ! grep -qxF -e "$inside" "$OUTSIDE" 2> /dev/null || continue
+    case ${inside#namespaces/*/} in
+      core/plugin-catalog/* | sys/token/roles/*) ;;
+      core/* | sys/expire/* | sys/token/*) printf '%s\n' "$temp" && continue ;;
+    esac
+    { [ ! -f "${temp%.temp}" ] && [ -r "$temp" ] && [ -s "$temp" ] && ! grep -aqvE "$ENTRY_PATTERN\$" "$temp" 2> /dev/null; } ||
+      printf '%s\n' "$temp"
+  done
 }
 
 # Prints the number of .temp files that a crash has left behind. The arguments are tests for find, which must

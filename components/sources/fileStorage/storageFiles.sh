@@ -35,7 +35,6 @@ ENTRY_PATTERN='^[{]"Value":(null|"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]([AQgw]=|[A-Z
 
 LINE_BREAK='
 '
-UUID_GLOB='????????-????-????-????-????????????'
 
 # classify_volume writes these lists. Each line has a path that is relative to $DATA.
 #   $ROOTS    The folders and files that make up the file storage. A folder that holds nothing else is one line.
@@ -49,19 +48,6 @@ is_own_folder() {
   case $1 in *' '*) return 1 ;; esac
   case " $OWN_FOLDERS " in *" $1 "*) return 0 ;; esac
   return 1
-}
-
-# Succeeds if the top-level name $1 belongs to Raft, to this program or to the file system.
-is_reserved_name() {
-  case $1 in vault.db | raft | node-id | "${KEEP##*/}" | lost+found | .snapshot | .snapshots | .zfs) return 0 ;; esac
-  return 1
-}
-
-# Calls the function $2 with the path of each file, folder and link in folder $1, including the hidden ones.
-for_each_child() {
-  for each_child in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-    { [ ! -e "$each_child" ] && [ ! -L "$each_child" ]; } || "$2" "$each_child" || return
-  done
 }
 
 # Prints the path $1 as OWN_PATH expects it: a folder, or a link that may stand for one, gets a final slash.

@@ -1,4 +1,4 @@
-// Step carry sees the data copied from file storage to Raft (jobs/carry.sh), and records the result.
+// Step carry sees the data copied from file storage to Raft (carry.sh), and records the result.
 // Before: the old server is gone, and the volume contains the file storage.
 // After: the volume also contains a Raft store. Before any server has started on it, a list of the checksums
 // of all entries has shown that it equals the file storage. The copy normally runs in an init container of

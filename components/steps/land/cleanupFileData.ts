@@ -75,7 +75,6 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
     const result = await runJob(ctx, {
       name: JOB,
       script: "cleanup.sh",
-      sourcedScripts: ["storageFiles.sh"],
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(node !== undefined && { node }),
     });

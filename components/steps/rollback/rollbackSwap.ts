@@ -79,15 +79,6 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
     const job = {
       name: "openbao-raft-rollback",
       script: "rollbackAside.sh",
-      sourcedScripts: [
-        "storageFiles.sh",
-        "view.sh",
-        "migrate.sh",
-        "fence.sh",
-        "guardFiles.sh",
-        "carriedFiles.sh",
-        "exchange.sh",
-      ],
       // The work folder is on disk, because repairing damaged entries reads the whole Raft store into it.
       memory: false,
       files: {

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { connect, type Socket } from "node:net";
 import { dirname, join } from "node:path";
-import { readJobScripts, SCRIPT_FOLDERS } from "../../../components/jobs/jobFiles.ts";
+import { readJobScripts, scriptFolders } from "../../../components/jobs/jobFiles.ts";
 import { backupFileJob } from "../../../components/jobs/stepJobs.ts";
 import { archiveProblem } from "../../../components/openbao/backupArchive.ts";
 import { announcedSender, receiveArchive } from "../../../components/openbao/backupDownload.ts";
@@ -111,11 +111,13 @@ needs("Linux").describe("the backup file, with only the programs of the UBI imag
 
   it("comes from Job scripts that all require only those programs and the ones that bashTools.sh replaces", () => {
     const available = [...UBI_PROGRAMS, ...UBI_APPLETS, "find", "xargs", "cmp", ""];
-    const scripts = SCRIPT_FOLDERS.flatMap((folder) => fs.readdirSync(folder)).filter((name) =>
-      name.endsWith(".sh"),
+    const tools = SOURCE_KINDS.flatMap((kind) =>
+      scriptFolders(kind)
+        .flatMap((folder) => fs.readdirSync(folder))
+        .flatMap((name) => (name.endsWith(".sh") ? toolsOf(name, kind) : [])),
     );
     assert.deepEqual(
-      scripts.flatMap(toolsOf).filter((tool) => !available.includes(tool)),
+      tools.filter((tool) => !available.includes(tool)),
       [],
     );
   });

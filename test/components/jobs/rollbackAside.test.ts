@@ -188,7 +188,7 @@ needs("Linux").describe("rollbackAside.sh on a follower's volume", () => {
     assert.equal(script.read(`${ASIDE}/raft/raft.db`), "old log");
   });
 
-  it("needs only the scripts that every Job has", () => {
+  it("needs only the scripts that its Job gets", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "follower" });
     const folder = tempFolder("scripts");
     script.scripts = [folder];

@@ -17,7 +17,7 @@ import { migrateConfigs } from "../../../components/jobs/migrateConfigs.ts";
 import { carryJob } from "../../../components/jobs/stepJobs.ts";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize.ts";
 import { tempFolder } from "../tempFolder.ts";
-import { scriptPath, SCRIPT_FOLDERS } from "../../../components/jobs/jobFiles.ts";
+import { scriptPath, scriptFolders } from "../../../components/jobs/jobFiles.ts";
 
 const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
 /** OpenBao's image has busybox's shell and tools. If this machine lacks busybox, its own shell is used. */
@@ -49,8 +49,8 @@ export interface Tools {
 }
 
 /** Returns the tools that a Job's script requires before it begins. */
-export function toolsOf(script: string): string[] {
-  const text = readFileSync(scriptPath(script), "utf8").replaceAll("\\\n", "");
+export function toolsOf(script: string, kind = FILE_STORAGE): string[] {
+  const text = readFileSync(scriptPath(script, kind), "utf8").replaceAll("\\\n", "");
   return (/^require_tools "\$EXIT_MISSING_TOOL" (.+)$/m.exec(text)?.[1] ?? "").trim().split(/\s+/);
 }
 
@@ -63,7 +63,7 @@ export class JobScript {
   /** The folder on the node's disk that outlasts a restart of the init container. */
   readonly disk = join(this.dir, "disk");
   /** The folders with the scripts. A test may replace them with that of an earlier release. */
-  scripts = SCRIPT_FOLDERS;
+  scripts = scriptFolders(FILE_STORAGE);
   private readonly script:
     | "auditVolume.sh"
     | "carry.sh"

@@ -92,22 +92,7 @@ export async function runTrial(
       "start-0.hcl": blankConfig({ ...server, path: "/scratch/source" }),
       "start-2.hcl": onFiles,
     }),
-    ...readJobScripts({
-      script,
-      sourcedScripts: [
-        "storageFiles.sh",
-        "view.sh",
-        "migrate.sh",
-        "liveStorage.sh",
-        "liveCopy.sh",
-        "serve.sh",
-        "fromRaft.sh",
-        "tryConfig.sh",
-        "timedCopy.sh",
-        "unloadedMounts.sh",
-        "testFiles.sh",
-      ],
-    }),
+    ...readJobScripts({ script }),
     quiet: quiet.join("\n"),
     unloaded: unloaded.map((path) => `${path}\n`).join(""),
   };

@@ -129,7 +129,7 @@ describe("the pod of a Job", () => {
       return [path, metadata!.annotations![key]];
     });
     assert.deepEqual(texts, [
-      ["carry.sh", readFileSync("components/jobs/carry.sh", "utf8")],
+      ["carry.sh", readFileSync("components/sources/fileStorage/carry.sh", "utf8")],
       ["prelude.sh", readFileSync("components/jobs/prelude.sh", "utf8")],
       ["bashTools.sh", readFileSync("components/jobs/bashTools.sh", "utf8")],
       ["forth.hcl", 'path = "/scratch/raft"\n'],

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Presents a file storage to `bao operator migrate`. migrate.sh sources this file after storageFiles.sh. It writes only
+# Presents entries in the format of file storage to `bao operator migrate`. migrate.sh sources this file. It writes only
 # into the work folder, and reads or writes no marker file.
 
 # The view is a folder of symbolic links to the entries of a file storage. migrate can write its lock there,
@@ -21,22 +21,6 @@ print_with_zero_byte() { printf '%s\0' "$1"; }
 build_view() {
   mkdir -p "$VIEW" && for_each_child "$1" print_with_zero_byte | link_into_view . && expand_link core
 }
-
-# Builds $VIEW from the entries of the data volume, which is also mounted at $1.
-build_view_of_volume() (
-  classify_volume || exit
-  source_mount=$1 parent=. && set --
-  link_batch() { mkdir -p "$VIEW/$parent" && { [ "$#" -eq 0 ] || ln -s "$@" "$VIEW/$parent/"; }; }
-  while IFS= read -r root; do
-    case $root in */*) next=${root%/*} ;; *) next=. ;; esac
-    if [ "$next" != "$parent" ] || [ "$#" -eq "$BATCH" ]; then
-      link_batch "$@" || exit
-      parent=$next && set --
-    fi
-    set -- "$@" "$source_mount/$root"
-  done < "$ROOTS"
-  link_batch "$@" && expand_link core
-)
 
 # Replaces the symbolic link at path $1 in $VIEW with a real folder that has a link for each child, so that
 # single children can be changed. It does the same for the folders above $1.

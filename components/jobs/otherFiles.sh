@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Lists what the volumes of the first server hold beside the storage entries, by top-level name. fileCopy.sh sources this
-# file after liveStorage.sh. It opens none of those files, and reads or writes no marker file.
+# Lists what the volumes of the first server hold beside the old store, by top-level name. usersFiles.sh sources this file, and
+# defines print_data_fields for it. It opens none of those files, and reads or writes no marker file.
 #   $AUDIT     The folder of the audit volume, if the Job has mounted one.
 #   /job/logs  The files that audit devices write now, one on each line, as data/PATH or audit/PATH. They are not listed.
 
@@ -15,47 +15,11 @@ is_unexpected() {
       "$WORK/expected.files" -
 }
 
-# Prints a line with the kind $1 and the top-level path $2. Control characters, double quotes and backslashes become "?",
-# so that the name is plain text in JSON.
+# Prints a line with the kind $1 and the top-level path $2.
 print_other() {
-  name=$(printf '%s.' "${2#./}" | tr '\000-\037\177"\134' '?' | sed "s/[.]\$//; s/^\\(.\\{$MOST_NAME_BYTES\\}\\)..*/\\1.../")
+  name=$(as_json_text "${2#./}" | sed "s/^\\(.\\{$MOST_NAME_BYTES\\}\\)..*/\\1.../")
   [ ! -d "$2" ] || name=$name/
   printf '%s %s\n' "$1" "$name"
-}
-
-# Succeeds if the own folder $1 also holds files of the user's.
-has_users_files() {
-  ! grep -q "^[.]/$1/" "$WORK/between" || return 0
-  split_children "$1"
-  while IFS= read -r other; do ! is_unexpected "./${other%/}" || return 0; done < "$WORK/other.children"
-  return 1
-}
-
-holds_copy() {
-  while IFS= read -r copy; do [ "./${copy%%/*}" != "$1" ] || return 0; done < "$COPIES"
-  return 1
-}
-
-has_outside_entries() {
-  while IFS= read -r name; do [ "./$name" != "$1" ] || return 0; done < "$WORK/outside.names"
-  return 1
-}
-
-describe_on_data_volume() {
-  if is_reserved_name "${1#./}"; then
-    return 0
-  elif holds_copy "$1"; then
-    print_other copy "$1"
-  elif is_own_folder "${1#./}" && [ ! -L "$1" ] && [ -d "$1" ]; then
-    ! has_users_files "${1#./}" || print_other mixed "$1"
-  elif is_unexpected "$1"; then
-    if has_outside_entries "$1"; then print_other mixed "$1"; else print_other other "$1"; fi
-  fi
-}
-
-# OpenBao 2.6 itself writes the entries in workflows/.
-describe_outside_entries() {
-  [ "$1" = ./workflows ] || ! has_outside_entries "$1" || print_other entries "$1"
 }
 
 describe_on_audit_volume() {
@@ -80,9 +44,7 @@ describe_volume() {
 # Prints the JSON field otherFiles, preceded by a comma, or nothing if no volume has other files.
 other_files_fact() {
   {
-    cut -d/ -f1 "$OUTSIDE" | sort -u > "$WORK/outside.names"
-    (cd "$DATA" && print_field entries describe_outside_entries) || true
-    (cd "$DATA" && cp "$OUTSIDE" "$WORK/expected.files" && on_volume find_between_entries > "$WORK/between" && describe_volume data) || true
+    (cd "$DATA" && : > "$WORK/expected.files" && print_data_fields) || true
     [ -z "${AUDIT:-}" ] || (cd "$AUDIT" && : > "$WORK/expected.files" && describe_volume audit) || true
   } 2> /dev/null | awk '{ fields = fields (NR > 1 ? "," : "") $0 } END { if (NR > 0) printf ",\"otherFiles\":{%s}", fields }'
 }

@@ -46,18 +46,8 @@
 # These checks cannot see a name that file storage has cleaned, such as a//b. The trial migration looks for such entries
 # (openbao/storageEntries/openEntries.ts).
 #
-# Marker files in $KEEP, in the order in which they are written
-#   incoming/         The new Raft store and the manifest, until they are renamed into place.
-#   promoting         An empty file. It means that the store in incoming/ is verified, and that the renames have begun.
-#   carried.manifest  The manifest of the file storage at the time of the copy.
-#   carried.sum       The SHA-256 of the new vault.db. It no longer matches once a server has started on the store.
-#   carried.raft      The SHA-256 of the manifest of the entries on Raft. A rollback uses it to detect new writes.
-#   carried           The JSON result of this script. It means that both stores were equal, and are on the disk.
-#                     It is written as carried.partial, and renamed after a sync.
-#   lock              A copy of the fence, which shows that this program wrote the fence (guardFiles.sh).
-# At the end, the script removes promoting, incoming/ and guard (the copy of the guard, see guardFiles.sh). It
-# also reads backup/, backup.begun and backup.manifest (fileCopy.sh), and tables/, tables.replaced, raft-tls
-# and raft-tls.sum (trial.sh).
+# promote.sh lists the marker files. This script also reads backup/, backup.begun and backup.manifest (fileCopy.sh), and tables/,
+# tables.replaced, raft-tls and raft-tls.sum (trial.sh).
 #
 # After a crash
 # What the next run does depends on the last thing that the crashed run wrote:
@@ -88,24 +78,18 @@ set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
 
-EXIT_FOREIGN_RAFT_STORE=20
 EXIT_DAMAGED_ENTRIES=21
 EXIT_NO_KEYRING=22
 EXIT_MIGRATION_LOCK=23
-EXIT_NO_SPACE=24
-EXIT_BOTH_STORES_USED=25
-EXIT_RAFT_STORE_USED=26
 EXIT_TABLES_CHANGED=27
 EXIT_FOLDER_NOT_ACCESSIBLE=28
 EXIT_MISSING_TOOL=29
 EXIT_COPY_TO_RAFT_FAILED=30
 EXIT_COPY_TO_FILES_FAILED=31
 EXIT_MANIFESTS_DIFFER=32
-EXIT_VOLUME_COPY_DIFFERS=33
 EXIT_MANIFEST_FAILED=34
 EXIT_MANIFEST_WITHOUT_KEYRING=35
 EXIT_SOURCE_CHANGED=36
-EXIT_RAFT_STORE_MISSING=38
 
 # A second, read-only mount of the data volume.
 SOURCE=/openbao/source
@@ -117,6 +101,8 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find g
 . /job/liveStorage.sh
 # shellcheck source=guardFiles.sh
 . /job/guardFiles.sh
+# shellcheck source=promote.sh
+. /job/promote.sh
 # shellcheck source=carriedFiles.sh
 . /job/carriedFiles.sh
 
@@ -176,19 +162,11 @@ flush_entries() {
     cat "$WORK/changed" | xargs -0 -r sync .) 2> /dev/null || flush_volume
 }
 
-# Removes the Raft store at the root of the volume, and the marker `carried`. A placeholder that is not a
-# database (the guard) replaces vault.db in one rename, because a server that started while there was no
-# vault.db would create an empty store.
-remove_raft_store() {
-  if [ -e "$DATA/vault.db" ] && ! has_guard; then install_blocker guard "$DATA/vault.db"; fi
-  rm -rf "$DATA/raft" "$DATA/node-id" "$KEEP/carried"
-}
-
 # Ends the script after the copy to Raft has failed, with the cause in fixed words. If migrate's log does not
 # show the cause, this function looks for it in the file storage.
 fail_copy() {
   why=$(classify_failure "$WORK/forth.log")
-  if cause_is_hidden "$WORK/forth.log" && has_oversized_entry; then
+  if cause_is_hidden "$WORK/forth.log" && has_oversized_entry < "$WORK/stamps"; then
     why='too large'
   elif [ "$why" = other ]; then
     refuse_malformed_entries
@@ -204,18 +182,27 @@ refuse_malformed_entries() {
   [ "$malformed" -eq 0 ] || finish "$EXIT_DAMAGED_ENTRIES" "{\"problem\":\"damaged-entries\",\"malformed\":$malformed}"
 }
 
-# Succeeds if an entry is too large for Raft's max_entry_size. A file contains its value in base64, and Raft
-# adds up to 33 KiB for the key. run/entrySize.ts plans the limit by the same rule.
-has_oversized_entry() {
-  limit=$(awk -F '"' '/max_entry_size/ { print $2 }' /job/forth.hcl)
-  awk -v limit="$limit" '$1 * 3 / 4 + 33 * 1024 > limit + 0 { found = 1 } END { exit !found }' "$WORK/stamps"
-}
-
 # Succeeds if an entry outside OpenBao's own places was added or changed after an earlier copy to Raft.
 has_new_outside_entries() {
   [ -s "$OUTSIDE" ] && outside_lines "$WORK/source.manifest" |
     awk 'FILENAME == ARGV[1] { carried[$0]; next } !($0 in carried) { found = 1 } END { exit !found }' "$KEEP/carried.manifest" -
 }
+
+# Builds $VIEW from the entries of the data volume, which is also mounted at $1.
+build_view_of_volume() (
+  classify_volume || exit
+  source_mount=$1 parent=. && set --
+  link_batch() { mkdir -p "$VIEW/$parent" && { [ "$#" -eq 0 ] || ln -s "$@" "$VIEW/$parent/"; }; }
+  while IFS= read -r root; do
+    case $root in */*) next=${root%/*} ;; *) next=. ;; esac
+    if [ "$next" != "$parent" ] || [ "$#" -eq "$BATCH" ]; then
+      link_batch "$@" || exit
+      parent=$next && set --
+    fi
+    set -- "$@" "$source_mount/$root"
+  done < "$ROOTS"
+  link_batch "$@" && expand_link core
+)
 
 # Copies $VIEW to Raft. migrate fails at some of the user's files that lie deep between the entries, such as a dangling
 # link. They are rare, and a search would prolong every outage, so they are only hidden from it after a failure.
@@ -232,17 +219,13 @@ require_access "$EXIT_FOLDER_NOT_ACCESSIBLE"
 mkdir -p "$KEEP"
 classify_volume || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
 complete_promotion
-if [ -f "$KEEP/carried" ] && has_fence && [ ! -e "$DATA/vault.db" ] && [ ! -f "$KEEP/promoting" ]; then
-  finish "$EXIT_RAFT_STORE_MISSING" '{"problem":"raft-store-missing"}'
-fi
-if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db" ] && ! has_guard; then
-  # An earlier run has put its Raft store in place. Find out which of the two stores was written to since.
+refuse_missing_raft_store
+if has_installed_store; then
+  # Find out which of the two stores was written to since.
   write_manifest "$DATA" "$WORK/source.manifest" || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
-  if ! sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1; then
+  if is_raft_store_used; then
     compare_files "$KEEP/carried.manifest"
-    [ "$comparison" != written ] || finish "$EXIT_BOTH_STORES_USED" '{"problem":"both-have-been-live"}'
-    result=$(cat "$KEEP/carried")
-    finish "$EXIT_RAFT_STORE_USED" "{\"problem\":\"raft-has-been-live\",\"carried\":${result:-null}}"
+    refuse_used_raft_store
   fi
   repair_files "$DATA/vault.db"
   # A run that was killed just before its end leaves these markers behind.
@@ -259,11 +242,7 @@ if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db
   echo "the file storage has changed since it was copied to Raft, so it is copied again"
 else
   repair_from_incoming
-  # An earlier run crashed between its renames, so no server has used Raft's files at the root.
-  [ ! -f "$KEEP/promoting" ] || remove_raft_store
-  move_empty_raft_store
-  if { [ -e "$DATA/vault.db" ] && ! has_guard; } || [ -e "$DATA/raft" ]; then finish "$EXIT_FOREIGN_RAFT_STORE" '{"problem":"foreign-raft-state"}'; fi
-  rm -rf "$KEEP/carried" "$KEEP/promoting" "$KEEP/incoming"
+  clear_unused_raft_files
 fi
 # From here on, the file storage is the authoritative store. Remove this program's fence file, because migrate
 # refuses to read a fenced storage.
@@ -315,25 +294,7 @@ temp=$(cd "$DATA" && grep '[.]temp$' "$WORK/stamps" | filter_crash_leftovers . |
 total=$(grep -c '^[0-9]' "$WORK/stamps")
 echo "@total $total"
 
-# Prints the number of copied entries in the part of migrate's log that is on standard input.
-count_copied() {
-  grep -cF 'copied key' || true
-}
-
-# The program reads the lines "@total" and "@copied" from the log, to show the progress. migrate's log stays
-# open, so that each round reads only its new lines.
-(
-  copied=0
-  while sleep 3 > /dev/null 2>&1; do
-    copied=$((copied + $(count_copied)))
-    echo "@copied $copied"
-  done < "$WORK/forth.log"
-) &
-progress_pid=$!
-ok=yes
-wait "$migrate_pid" || ok=no
-kill "$progress_pid" 2> /dev/null || true
-[ "$ok" = yes ] || fail_copy
+wait_with_progress "$migrate_pid" || fail_copy
 copySeconds=$(($(date +%s) - started))
 
 # --- 3. Verify the copy ---
@@ -362,33 +323,7 @@ echo "@copied $copied"
 wait "$back_pid" || finish "$EXIT_COPY_TO_FILES_FAILED" "{\"problem\":\"proof-failed\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
 wait "$flush_pid"
 
-COPY_STATUS_NO_SPACE=1
-COPY_STATUS_DIFFERS=2
-
-# Copies the Raft store to incoming/ on the volume, syncs it, and compares it byte for byte with the original.
-# It runs in the background, because it waits for the disk while the comparison of the manifests uses the CPU.
-copy_store_to_volume() {
-  mkdir -p "$KEEP/incoming" && cp "$WORK/raft/vault.db" "$KEEP/incoming/vault.db" &&
-    cp -R "$WORK/raft/raft" "$KEEP/incoming/raft" || return "$COPY_STATUS_NO_SPACE"
-  flush "$KEEP/incoming/vault.db" "$KEEP/incoming/raft/raft.db" "$KEEP/incoming/raft" "$KEEP/incoming" &&
-    cmp -s "$WORK/raft/vault.db" "$KEEP/incoming/vault.db" &&
-    cmp -s "$WORK/raft/raft/raft.db" "$KEEP/incoming/raft/raft.db" &&
-    sha256sum < "$KEEP/incoming/vault.db" > "$WORK/vault.sum" || return "$COPY_STATUS_DIFFERS"
-}
-copy_store_to_volume &
-volume_copy_pid=$!
-
-# A rejected Raft store must not stay on the volume, because a rollback needs free space, too (hazard F33).
-discard_incoming() {
-  wait "$volume_copy_pid" || true
-  rm -rf "$KEEP/incoming"
-}
-
-# Removes incoming/, and ends the script with exit code $1 and JSON result $2.
-discard_and_finish() {
-  discard_incoming
-  finish "$1" "$2"
-}
+start_volume_copy
 
 # Succeeds if the manifest of the entries on Raft equals the expected manifest. A mismatch may come from a wrong
 # hash in the backup's manifest, so it then hashes every source entry, and compares again.
@@ -433,52 +368,13 @@ digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
 # neither manifest (hazard F22).
 write_timestamps "$WORK/stamps.now" || true
 
-volume_copy_status=0
-wait "$volume_copy_pid" || volume_copy_status=$?
-# 1 MiB must stay free for the marker files that are written below.
-if [ "$volume_copy_status" -eq "$COPY_STATUS_NO_SPACE" ] || ! { cp "$WORK/source.manifest" "$KEEP/incoming/manifest" && [ "$(free_kib "$DATA")" -ge 1024 ]; }; then
-  rm -rf "$KEEP/incoming"
-  need=$(du -sk "$WORK/raft" "$WORK/source.manifest" | awk '{ n += $1 } END { print n + 1024 }')
-  finish "$EXIT_NO_SPACE" "{\"problem\":\"no-space\",\"freeKiB\":$(free_kib "$DATA"),\"neededKiB\":$need}"
-fi
-[ "$volume_copy_status" -eq 0 ] || discard_and_finish "$EXIT_VOLUME_COPY_DIFFERS" '{"problem":"copy-to-volume-differs"}'
+finish_volume_copy
 if ! { [ -s "$WORK/stamps" ] && cmp -s "$WORK/stamps" "$WORK/stamps.now"; }; then
   # The two lists also differ if a full work folder has truncated one of them.
   [ "$(free_kib "$WORK")" -ge 1024 ] || discard_and_finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed","why":"no space left"}'
   discard_and_finish "$EXIT_SOURCE_CHANGED" '{"problem":"source-changed"}'
 fi
 
-# If an earlier run's outdated Raft store is still in place, there is no placeholder (guard) in place of
-# vault.db, so a server may have started on that store during this copy.
-if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && ! has_guard; then
-  require_no_server "$EXIT_BOTH_STORES_USED"
-  sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 || discard_and_finish "$EXIT_BOTH_STORES_USED" '{"problem":"both-have-been-live"}'
-  keep_superseded_store "$DATA/vault.db"
-fi
-
 # --- 4. Write the markers, and rename the new store into place ---
-: > "$KEEP/promoting"
-flush "$KEEP/promoting" "$KEEP"
-remove_raft_store
-mv "$KEEP/incoming/raft" "$DATA/raft"
-mv "$KEEP/incoming/manifest" "$KEEP/carried.manifest"
-printf '%s  %s\n' "$(cut -d' ' -f1 "$WORK/vault.sum")" "$DATA/vault.db" > "$KEEP/carried.sum"
-# Count the entries that the repaired mount tables from the trial migration have added. They have one entry
-# for each mount, while file storage keeps each table in a single entry.
-tables=$(($(wc -l < "$WORK/expected") - count - keyrings))
-sha256sum < "$WORK/expected" > "$KEEP/carried.raft"
-result="{\"entries\":$count,\"manifest\":\"$digest\",\"tables\":$tables,\"keyrings\":$keyrings,\"copied\":$copied,\"copySeconds\":$copySeconds,\"seconds\":$(($(date +%s) - started))}"
-printf '%s' "$result" > "$KEEP/carried.partial"
-# Sync before the rename. Otherwise the name `carried` could reach the disk before the content, and a power
-# failure would leave the carried* markers empty.
-flush "$KEEP/carried.manifest" "$KEEP/carried.sum" "$KEEP/carried.raft" "$KEEP/carried.partial" "$KEEP" "$DATA"
-mv "$KEEP/carried.partial" "$KEEP/carried"
-flush "$KEEP"
-set_fence
-# vault.db is renamed last, because a server can start on Raft from this moment. The markers must already be
-# on the disk, so that a later run does not delete that server's writes.
-mv -f "$KEEP/incoming/vault.db" "$DATA/vault.db"
-flush "$DATA"
-rm -rf "$KEEP/promoting" "$KEEP/incoming" "$KEEP/guard"
-flush "$KEEP"
+install_store
 finish "$EXIT_OK" "${result%?}$(repair_facts)}"
