@@ -10,7 +10,7 @@ export type WriteKeepingMode = (typeof WRITE_KEEPING_MODES)[number];
 export type RollbackMode = (typeof ROLLBACK_MODES)[number];
 
 /** The rollback modes that end on file storage. */
-export const TO_FILE_STORAGE: readonly RollbackMode[] = ["keep-writes", "discard-writes"];
+export const TO_OLD_STORAGE: readonly RollbackMode[] = ["keep-writes", "discard-writes"];
 
 export const rollbackSchema = z
   .literal([false, true, ...ROLLBACK_MODES])

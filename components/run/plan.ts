@@ -1,7 +1,7 @@
 import type { StepRegistry } from "../cluster/stepFacts.ts";
 import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema.ts";
 import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod.ts";
-import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode.ts";
+import { WRITE_KEEPING_MODES, TO_OLD_STORAGE, requestedRollbackMode } from "../config/rollbackMode.ts";
 import type { StepRecord, PlanStage } from "./stepRecord.ts";
 import { usesDelivery } from "../config/deliveryConfig.ts";
 import { lineOf } from "../cluster/stepIds.ts";
@@ -59,7 +59,7 @@ const SAME: Where = (method) => method.copiesEntries || method.finalSnapshot;
 
 const REPEATED = { inStop: "repeated" } as const;
 const OUTAGE = { inStop: "outage" } as const;
-const TO_FILES = { rollbackModes: TO_FILE_STORAGE };
+const TO_SOURCE = { rollbackModes: TO_OLD_STORAGE };
 const ONE_NODE = { rollbackModes: ["one-node"] } as const;
 
 /** Returns the option for a step that runs only if the config meets a condition. */
@@ -175,24 +175,24 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     // In rollback mode one-node, this step records the end of the rollback in the journal.
     ["rollback-one-node",    "rollbackOneNode",   "keys", STOPPED,  "I33 I35 F54", ONE_NODE],
     ["rollback-former-values", "rollbackFormerValues", "keys", KEPT, "I33 I35 F54", ONE_NODE],
-    ["rollback-ask-values",  "rollbackAskValues", "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
+    ["rollback-ask-values",  "rollbackAskValues", "",     FILES,    "F40 F53 F67", { ...TO_SOURCE, ...IF_EXTERNAL }],
     // Migration method migrate does not need this step, because step key-proof has already tested its key.
-    ["rollback-key",         "rollbackKey",       "keys", EMPTY,    "F24 F26 I18", TO_FILES],
-    ["rollback-stop",        "rollbackStop",      "keys", EVERY,    "I1 F22 F24", TO_FILES],
-    ["rollback-swap",        "rollbackSwap",      "keys", EVERY,    "F17 F22 F33 F68 I18", { ...TO_FILES, ...OUTAGE }],
+    ["rollback-key",         "rollbackKey",       "keys", EMPTY,    "F24 F26 I18", TO_SOURCE],
+    ["rollback-stop",        "rollbackStop",      "keys", EVERY,    "I1 F22 F24", TO_SOURCE],
+    ["rollback-swap",        "rollbackSwap",      "keys", EVERY,    "F17 F22 F33 F68 I18", { ...TO_SOURCE, ...OUTAGE }],
     // This step must run before the old server starts, because that server's postStart hook reads the key
     // Secret.
-    ["rollback-init",        "rollbackInit",      "keys", EMPTY,    "F26 F67", TO_FILES],
-    ["rollback-values",      "rollbackValues",    "",     EVERY,    "I1 I35 F40 F54", { ...TO_FILES, ...OUTAGE }],
-    ["rollback-unseal",      "rollbackUnseal",    "keys", EVERY,    "I2 F24 I28", { ...TO_FILES, ...OUTAGE }],
-    ["rollback-issuer",      "restoreIssuer",     "keys", FILES,    "F120", TO_FILES],
-    ["rollback-compare",     "rollbackCompare",   "keys", EVERY,    "F23 F67", TO_FILES],
+    ["rollback-init",        "rollbackInit",      "keys", EMPTY,    "F26 F67", TO_SOURCE],
+    ["rollback-values",      "rollbackValues",    "",     EVERY,    "I1 I35 F40 F54", { ...TO_SOURCE, ...OUTAGE }],
+    ["rollback-unseal",      "rollbackUnseal",    "keys", EVERY,    "I2 F24 I28", { ...TO_SOURCE, ...OUTAGE }],
+    ["rollback-issuer",      "restoreIssuer",     "keys", FILES,    "F120", TO_SOURCE],
+    ["rollback-compare",     "rollbackCompare",   "keys", EVERY,    "F23 F67", TO_SOURCE],
     // This step records the end of the rollback in the journal. The steps after it only prepare another
     // migration, or wait for Git.
-    ["rollback-resume",      "rollbackResume",    "",     STOPPED,  "I1 F53 F69", TO_FILES],
+    ["rollback-resume",      "rollbackResume",    "",     STOPPED,  "I1 F53 F69", TO_SOURCE],
     ["rollback-resume",      "rollbackResume",    "",     KEPT,     "I1 F53 F69", ONE_NODE],
     ["rollback-set-aside-N", "rollbackSetAside",  "",     EVERY,    "I32 I33 F68"],
-    ["rollback-flux",        "rollbackFlux",      "",     STOPPED,  "I1 F53 F69", TO_FILES],
+    ["rollback-flux",        "rollbackFlux",      "",     STOPPED,  "I1 F53 F69", TO_SOURCE],
     ["rollback-flux",        "rollbackFlux",      "",     KEPT,     "I1 F53 F69", ONE_NODE],
   ],
 };

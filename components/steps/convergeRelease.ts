@@ -8,10 +8,10 @@ import { readRelease } from "../release/releaseReader.ts";
 import { merged } from "../release/values/mergeValues.ts";
 import type { StepContext } from "../run/step.ts";
 import { rendersRaft } from "../server/renderedConfig.ts";
-import { planFileStorage } from "../release/fileStorage/fileStoragePlan.ts";
-import { readLiveServer } from "../release/fileStorage/liveServer.ts";
-import { hasPins, knownPins, namePins } from "../release/fileStorage/pins.ts";
-import { pinValues } from "../release/fileStorage/pinValues.ts";
+import { planOldServer } from "../release/oldServer/oldServerPlan.ts";
+import { readLiveServer } from "../release/oldServer/liveServer.ts";
+import { hasPins, knownPins, namePins } from "../release/oldServer/pins.ts";
+import { pinValues } from "../release/oldServer/pinValues.ts";
 import type { Release } from "../release/release.ts";
 
 /** The Helm values from before the migration, or the release's values for Raft with these changes. */
@@ -24,7 +24,7 @@ export type ReleaseState =
  * @throws Refused if the values cannot be applied (F54); KubeError with reason Timeout
  */
 export async function convergeRelease(ctx: StepContext, wanted: ReleaseState, force = false): Promise<void> {
-  if (wanted.storage === "source") return convergeOnFileStorage(ctx, force);
+  if (wanted.storage === "source") return convergeOnOldStorage(ctx, force);
   const before = await readRelease(ctx.kube, ctx.input);
   if (!isDeepStrictEqual(merged(before.values, wanted.values ?? {}), before.values))
     await deliveryOf(ctx.input).patchValues(ctx, wanted.values ?? {});
@@ -33,10 +33,10 @@ export async function convergeRelease(ctx: StepContext, wanted: ReleaseState, fo
   );
 }
 
-async function convergeOnFileStorage(ctx: StepContext, force: boolean): Promise<void> {
+async function convergeOnOldStorage(ctx: StepContext, force: boolean): Promise<void> {
   const { kube, input } = ctx;
   const [before, wasRaft] = await Promise.all([readRelease(kube, input), rendersRaft(ctx)]);
-  await pinFileStorage(ctx, before);
+  await pinOldServer(ctx, before);
   await deliveryOf(input).restoreValues(ctx, await readRelease(kube, input));
   const readFault = async (): Promise<string | undefined> => (await readLiveServer(kube, input)).fault;
   if (!wasRaft) return applyIfNeeded(ctx, before, force, readFault);
@@ -44,12 +44,12 @@ async function convergeOnFileStorage(ctx: StepContext, force: boolean): Promise<
     (await rendersRaft(ctx)) ? "the server's ConfigMap still selects Raft" : undefined,
   );
   // A chart can render something else than its version suggests. The second round relies on none of its defaults.
-  if ((await readFault()) !== undefined) await convergeOnFileStorage(ctx, false);
+  if ((await readFault()) !== undefined) await convergeOnOldStorage(ctx, false);
 }
 
 /** Sets the config and the image that the server ran with, if the chart's defaults may no longer give it those. */
-async function pinFileStorage(ctx: StepContext, release: Release): Promise<void> {
-  const pins = knownPins((await planFileStorage(ctx.kube, ctx.input, release)).pins);
+async function pinOldServer(ctx: StepContext, release: Release): Promise<void> {
+  const pins = knownPins((await planOldServer(ctx.kube, ctx.input, release)).pins);
   if (!hasPins(pins)) return;
   ctx.log(`setting ${namePins(pins)}, so that the server does not depend on the chart's defaults`);
   await pinValues(ctx, release, pins);

@@ -14,7 +14,7 @@ import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/ba
 const { describe } = needsFileStorage();
 
 /** The real server on file storage, on loopback, in a folder of its own. */
-class FileServer {
+class OldServer {
   readonly dir = mkdtempSync(join(tmpdir(), "key-proof-"));
   private child: ChildProcess | undefined;
   private client: OpenBao | undefined;
@@ -66,10 +66,10 @@ class FileServer {
 const texts = (value: unknown) => (Array.isArray(value) ? value.map(String) : []);
 
 describe("the offline proof of the unseal key, on the file storage of a real server (hazard F24),", () => {
-  let server: FileServer;
+  let server: OldServer;
   before(async () => {
     await ensureBao();
-    server = new FileServer();
+    server = new OldServer();
     await server.start();
   });
   after(() => server.remove());

@@ -1,7 +1,7 @@
 // In a new Pulumi stack every step runs again. None may keep a colleague from ending an outage.
 import assert from "node:assert/strict";
 import { MIGRATION_METHODS, type MigrationMethod } from "../../components/config/migrationMethod.ts";
-import { TO_FILE_STORAGE } from "../../components/config/rollbackMode.ts";
+import { TO_OLD_STORAGE } from "../../components/config/rollbackMode.ts";
 import { keyFingerprint } from "../../components/openbao/keys/proveKey.ts";
 import { planSteps } from "../../components/run/plan.ts";
 import type { StepRecord } from "../../components/run/stepRecord.ts";
@@ -118,7 +118,7 @@ describe("when a colleague without a token takes over, step stop and the steps a
 });
 
 describe("when a colleague without a token takes over a rollback in an outage, no step before rollback-stop has work left", () => {
-  for (const mode of TO_FILE_STORAGE)
+  for (const mode of TO_OLD_STORAGE)
     for (const [state, reach] of Object.entries(DOWN))
       it(`in mode ${mode}, if ${state}`, async () => {
         const modeInput = mode === "keep-writes" ? { rollbackMode: mode } : {};

@@ -6,7 +6,7 @@ import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
-import { wasOnFilesAtBackup } from "../read/server/readSymptoms.ts";
+import { wasOnSourceAtBackup } from "../read/server/readSymptoms.ts";
 import { lastStorage } from "./lastStorage.ts";
 import { missedStore, originOf, seenStores } from "./seenStores.ts";
 import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion.ts";
@@ -52,7 +52,7 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   if (storageType === "pebbledb") return isBeside;
-  return storageType === "raft" && (isBeside || kind === "unknown") && wasOnFilesAtBackup(migrationIn(facts));
+  return storageType === "raft" && (isBeside || kind === "unknown") && wasOnSourceAtBackup(migrationIn(facts));
 }
 
 /** @param isEmpty true if a server answers, and has found no store */
@@ -70,7 +70,7 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
   if (isFileStorage(rendered) && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "")))
     return last;
   // If no server answers, the stack's config alone is not enough, because `init` assumes file storage for every server.
-  return wasOnFilesAtBackup(migrationIn(facts)) && (last ?? assumed) === assumed ? assumed : undefined;
+  return wasOnSourceAtBackup(migrationIn(facts)) && (last ?? assumed) === assumed ? assumed : undefined;
 }
 
 /** Returns true if the release was installed with a version that has no file storage, and has never selected it with an older one. */

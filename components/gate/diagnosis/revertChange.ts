@@ -18,7 +18,7 @@ import { undoWhilePaused } from "../deliveries/argocd/pausedApplication.ts";
 import { VALUES } from "../../chart/values.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 import { migrationIn } from "../derived/progress.ts";
-import { keepFileStorage } from "./keepFileStorage.ts";
+import { keepOldStorage } from "./keepOldStorage.ts";
 import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 
@@ -86,11 +86,11 @@ function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean)
     return broken === undefined ? revertLast(config) : revertTo(facts, config, broken);
   const target = lastWorking(facts, "file");
   const pins = broken?.isUpdate === true ? versionsToPin(facts, config, target) : undefined;
-  if (upgradedRelease === undefined) return keepFileStorage(config, [], pins);
+  if (upgradedRelease === undefined) return keepOldStorage(config, [], pins);
   const withoutRevision = hasReadHistory(facts)
     ? [`${NO_REVISION} Upgrade the release now, with the file that is described next.`]
     : revertLast(config);
-  return keepFileStorage(config, helmRollback(config, target) ?? withoutRevision, pins);
+  return keepOldStorage(config, helmRollback(config, target) ?? withoutRevision, pins);
 }
 
 function revertLast(config: MigrationConfig): RemedyPart[] {

@@ -36,7 +36,7 @@ import { untilApplied } from "../untilApplied.ts";
 import { syncedEdits } from "./syncedEdits.ts";
 import { UNLESS_SHARED } from "../deliveryAdvice.ts";
 import { valueIn, VALUES } from "../../chart/values.ts";
-import { pinnedValues } from "../fileStorage/pins.ts";
+import { pinnedValues } from "../oldServer/pins.ts";
 
 /**
  * The delivery for a chart that Argo CD renders from a Helm source. During the pause, automatic sync is off and other

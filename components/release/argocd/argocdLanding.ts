@@ -19,8 +19,8 @@ import { whyPauseIsBroken } from "./brokenPause.ts";
 import { NotMerged } from "../../run/awaitedMerge.ts";
 import { docsPath } from "../../config/commands.ts";
 import { UNLESS_SHARED } from "../deliveryAdvice.ts";
-import { askForPins } from "../fileStorage/askForPins.ts";
-import { readLiveServer } from "../fileStorage/liveServer.ts";
+import { askForPins } from "../oldServer/askForPins.ts";
+import { readLiveServer } from "../oldServer/liveServer.ts";
 import { readState } from "../../run/state/readState.ts";
 
 const NEW_DEFAULTS =

@@ -42,7 +42,7 @@ import { removeStrayObjects } from "../record/strayObjects.ts";
 import { recordedEdits } from "../edits/recordedEdits.ts";
 import type { ApplyMethod } from "../edits/afterApply.ts";
 import { fixedByPostRenderer } from "./postRenderers.ts";
-import { fileServerRecord } from "../fileStorage/fileServerRecord.ts";
+import { oldServerRecord } from "../oldServer/oldServerRecord.ts";
 import { installedChart } from "./fluxChart.ts";
 import { kubectl } from "../../config/commands.ts";
 
@@ -183,7 +183,7 @@ async function pauseRelease(ctx: StepContext, release: Release): Promise<void> {
         // keep a record that the user's later changes have made outdated.
         [UPGRADE_ANNOTATION]: JSON.stringify(upgradeWithoutPause(helmRelease)),
         ...valuesRecord(release, ctx.input.method),
-        ...(await fileServerRecord(ctx, release, installedChart(helmRelease))),
+        ...(await oldServerRecord(ctx, release, installedChart(helmRelease))),
         ...ownersRecord(helmRelease),
         [RECONCILE]: "disabled",
         [APPLYING_ANNOTATION]: null,

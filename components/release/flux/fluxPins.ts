@@ -2,9 +2,9 @@
 import { helmValues, pathOf, VALUES } from "../../chart/values.ts";
 import type { StepContext } from "../../run/step.ts";
 import { isSameBuild } from "../../text/version.ts";
-import { readLiveServer } from "../fileStorage/liveServer.ts";
-import { tagInValues } from "../fileStorage/imageTags.ts";
-import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../fileStorage/pins.ts";
+import { readLiveServer } from "../oldServer/liveServer.ts";
+import { tagInValues } from "../oldServer/imageTags.ts";
+import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../oldServer/pins.ts";
 import { effectiveValues, ownValues, wantsRaft, type Release } from "../release.ts";
 import { readRelease, releasePath } from "../releaseReader.ts";
 import { restorePatch } from "../values/originalValues.ts";

@@ -40,9 +40,9 @@ import { reconcileKustomization } from "./gitRun.ts";
 import { isDisabled, isResourceSet } from "./resourceSet.ts";
 import { NotMerged } from "../../run/awaitedMerge.ts";
 import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values.ts";
-import { FILE_SERVER_ANNOTATION } from "../fileStorage/fileServerRecord.ts";
-import { planFileStorage } from "../fileStorage/fileStoragePlan.ts";
-import { readLiveServer } from "../fileStorage/liveServer.ts";
+import { FILE_SERVER_ANNOTATION } from "../oldServer/oldServerRecord.ts";
+import { planOldServer } from "../oldServer/oldServerPlan.ts";
+import { readLiveServer } from "../oldServer/liveServer.ts";
 import {
   askToKeepPins,
   ChartHasChanged,
@@ -50,7 +50,7 @@ import {
   knownPins,
   namePins,
   showPins,
-} from "../fileStorage/pins.ts";
+} from "../oldServer/pins.ts";
 import { addPins, removePins } from "./fluxPins.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 
@@ -73,7 +73,7 @@ export async function resumeFromGit(
   const patched = await removePins(ctx, settled);
   if (owner !== undefined) await resumeOwner(ctx, owner, before[owner], patched);
   else if (isAppliedByResourceSet(release)) await resumeResourceSets(ctx, before, patched);
-  await keepFileStorage(ctx, patched);
+  await keepOldStorage(ctx, patched);
   const patch = unpausePatch(before[path]);
   const annotations = {
     ...patch.metadata.annotations,
@@ -241,11 +241,11 @@ async function ownedDifferences(
  * may have changed during the pause, in Git or through a version range.
  * @throws ChartHasChanged if Git lacks a value for that
  */
-async function keepFileStorage(ctx: StepContext, before: HelmRelease): Promise<void> {
+async function keepOldStorage(ctx: StepContext, before: HelmRelease): Promise<void> {
   const { kube, input } = ctx;
   if (isLanding(ctx) || !isSource((await readLiveServer(kube, input)).storage)) return;
   const release = await readRelease(kube, input);
-  const { chart, pins } = await planFileStorage(kube, input, release);
+  const { chart, pins } = await planOldServer(kube, input, release);
   if (!hasPins(pins)) return;
   const owners = await pausedOwners(kube, before);
   // An owner that the user had suspended has not applied Git, and will not.

@@ -18,8 +18,8 @@ import { untilApplied } from "../untilApplied.ts";
 import { removeStrayObjects } from "../record/strayObjects.ts";
 import { recordedEdits } from "../edits/recordedEdits.ts";
 import { VALUES } from "../../chart/values.ts";
-import { fileServerRecord } from "../fileStorage/fileServerRecord.ts";
-import { askToKeepPins, pinnedValues, pinsOf } from "../fileStorage/pins.ts";
+import { oldServerRecord } from "../oldServer/oldServerRecord.ts";
+import { askToKeepPins, pinnedValues, pinsOf } from "../oldServer/pins.ts";
 import { merged } from "../values/mergeValues.ts";
 
 const VERSION_TIMEOUT_MS = 10_000;
@@ -69,7 +69,7 @@ export const helmDelivery: Delivery = {
     const annotations = {
       [PAUSED_ANNOTATION]: ctx.lease.holder,
       ...valuesRecord(release, ctx.input.method),
-      ...(await fileServerRecord(ctx, release, release.chart)),
+      ...(await oldServerRecord(ctx, release, release.chart)),
       // Keep the revision that the first run recorded. Otherwise a second run would silently accept the
       // upgrades made in between.
       ...(release.annotations[REVISION_ANNOTATION] === undefined && {

@@ -15,8 +15,8 @@ import { rendersRaft } from "../../server/renderedConfig.ts";
 import { hasNodeId, readServerState } from "../../server/serverState.ts";
 import { convergeRelease } from "../convergeRelease.ts";
 import { isGoingDown } from "./applyRaftValues.ts";
-import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
-import { askForPins } from "../../release/fileStorage/askForPins.ts";
+import { readLiveServer } from "../../release/oldServer/liveServer.ts";
+import { askForPins } from "../../release/oldServer/askForPins.ts";
 import { readState } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 

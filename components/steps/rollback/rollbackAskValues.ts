@@ -15,8 +15,8 @@ import { wasFileConfigRestored } from "../../release/pause/fileConfig.ts";
 import { hasNodeId, readServerState } from "../../server/serverState.ts";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues.ts";
 import { merged } from "../../release/values/mergeValues.ts";
-import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
-import { askForPins } from "../../release/fileStorage/askForPins.ts";
+import { readLiveServer } from "../../release/oldServer/liveServer.ts";
+import { askForPins } from "../../release/oldServer/askForPins.ts";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
@@ -75,7 +75,7 @@ async function toolHasRaftValues(ctx: StepContext): Promise<boolean> {
 
 async function untilValuesReverted(ctx: StepContext): Promise<void> {
   if (await toolHasRaftValues(ctx)) await askToRemoveRaftValues(ctx);
-  await askForFileStorage(ctx);
+  await askForOldStorage(ctx);
 }
 
 async function askToRemoveRaftValues(ctx: StepContext): Promise<void> {
@@ -94,7 +94,7 @@ async function askToRemoveRaftValues(ctx: StepContext): Promise<void> {
 }
 
 /** The old values may not be enough, because the user's tool may have installed a chart with other defaults. */
-async function askForFileStorage(ctx: StepContext): Promise<void> {
+async function askForOldStorage(ctx: StepContext): Promise<void> {
   const readFault = async (): Promise<string | undefined> =>
     (await readLiveServer(ctx.kube, ctx.input)).fault;
   const fault = await readFault();

@@ -15,7 +15,7 @@ import { readServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
-import { ChartHasChanged } from "../../release/fileStorage/pins.ts";
+import { ChartHasChanged } from "../../release/oldServer/pins.ts";
 import { readState } from "../../run/state/readState.ts";
 import { classifyStorage } from "../../sources/sourceKinds.ts";
 

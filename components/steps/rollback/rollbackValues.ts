@@ -7,7 +7,7 @@ import { isLeftResumed } from "../../release/applyRelease.ts";
 import { convergeRelease } from "../convergeRelease.ts";
 import { originalValues } from "../../release/values/originalValues.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
-import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
+import { readLiveServer } from "../../release/oldServer/liveServer.ts";
 import {
   Refused,
   type Step,
@@ -20,7 +20,7 @@ import { setGuard } from "../../server/volumeGuard.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl, docsPath } from "../../config/commands.ts";
 import { scale, stopServer } from "../../server/podControl.ts";
-import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
+import { isAfterFileStorage, serverTag } from "../../release/oldServer/imageTags.ts";
 import { readState, resultOf } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 

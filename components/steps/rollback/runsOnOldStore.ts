@@ -1,6 +1,6 @@
 import type { StepContext } from "../../run/step.ts";
-import { readLiveServer } from "../../release/fileStorage/liveServer.ts";
-import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
+import { readLiveServer } from "../../release/oldServer/liveServer.ts";
+import { isAfterFileStorage, serverTag } from "../../release/oldServer/imageTags.ts";
 import type { ServerState } from "../../server/serverState.ts";
 import { resultOf } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";

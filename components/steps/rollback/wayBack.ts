@@ -11,11 +11,11 @@ import type { RemedyPart } from "../../config/remedy.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { standaloneConfig } from "../../openbao/config/targetValues.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
-import { planFileStorage, type FileStoragePlan } from "../../release/fileStorage/fileStoragePlan.ts";
-import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags.ts";
-import { pinValues, setTemplateImage } from "../../release/fileStorage/pinValues.ts";
-import { hasPins, namePins, showPins, type Pins } from "../../release/fileStorage/pins.ts";
-import { howToSupply } from "../../release/fileStorage/suppliedServer.ts";
+import { planOldServer, type OldServerPlan } from "../../release/oldServer/oldServerPlan.ts";
+import { isAfterFileStorage, serverTag } from "../../release/oldServer/imageTags.ts";
+import { pinValues, setTemplateImage } from "../../release/oldServer/pinValues.ts";
+import { hasPins, namePins, showPins, type Pins } from "../../release/oldServer/pins.ts";
+import { howToSupply } from "../../release/oldServer/suppliedServer.ts";
 import { storageTypeIn } from "../../release/liveRelease.ts";
 import { effectiveValues, type Release, type ReleaseName } from "../../release/release.ts";
 import { Refused, type Obstacle, type StepContext } from "../../run/step.ts";
@@ -24,7 +24,7 @@ import { hasNodeId, readServerState } from "../../server/serverState.ts";
 import { clean } from "../../text/text.ts";
 import { mayReplacePods } from "../../cluster/updateStrategy.ts";
 
-export interface WayBack extends FileStoragePlan {
+export interface WayBack extends OldServerPlan {
   readonly obstacle: Obstacle | undefined;
   /** True if the obstacle is known to fail the rollback, so that no waiver removes it. */
   readonly isCertain: boolean;
@@ -37,7 +37,7 @@ export async function findWayBack(
   mode: RollbackMode,
 ): Promise<WayBack> {
   const [plan, upgraded] = await Promise.all([
-    planFileStorage(kube, name, release),
+    planOldServer(kube, name, release),
     mode === "keep-writes" ? upgradedRaftPod(kube, name) : undefined,
   ]);
   const certain = upgraded ? noDowngrade(upgraded) : raftConfigObstacle(name, release);
@@ -112,7 +112,7 @@ function raftConfigObstacle(name: ReleaseName, release: Release): Obstacle | und
 function unknownValues(
   name: ReleaseName,
   release: Release,
-  { chart, pins }: FileStoragePlan,
+  { chart, pins }: OldServerPlan,
 ): Obstacle | undefined {
   const unknown = Object.fromEntries(Object.entries(pins).filter(([, value]) => value === undefined));
   const { readsValues, userAppliesValues } = deliveryOf(name);

@@ -14,7 +14,7 @@ import { editsBetween } from "../../../components/release/edits/edit.ts";
 import { judgeEdits } from "../../../components/release/edits/lostEdits.ts";
 import { fluxRelease } from "../../../components/release/flux/helmRelease.ts";
 import { contentOf } from "../../../components/release/record/manifestObjects.ts";
-import { keepFileStorage } from "../../../components/gate/diagnosis/keepFileStorage.ts";
+import { keepOldStorage } from "../../../components/gate/diagnosis/keepOldStorage.ts";
 import { missingFileRemedy } from "../../../components/server/missingFileRemedy.ts";
 
 export interface PrintedRemedy {
@@ -113,9 +113,9 @@ export const PRINTED: readonly PrintedRemedy[] = [
     affects: HA_MODE,
   },
   {
-    file: "diagnosis/keepFileStorage",
+    file: "diagnosis/keepOldStorage",
     title: "values-match-store",
-    remedy: (config) => keepFileStorage({ ...config, delivery: "helm" }),
+    remedy: (config) => keepOldStorage({ ...config, delivery: "helm" }),
     given: { ...RAFT, "server.standalone.enabled": false, "server.ha.raft.setNodeId": true },
     affects:
       /^-\.(?:Service\/openbao-(?:active|standby)|PodDisruptionBudget|Role)|^.\.(?:ConfigMap|Ingress.*service\.name)|^-.*env\[BAO_RAFT_NODE_ID\]/,

@@ -1,4 +1,4 @@
-import { TO_FILE_STORAGE } from "../../../config/rollbackMode.ts";
+import { TO_OLD_STORAGE } from "../../../config/rollbackMode.ts";
 import { NEXT_POD_CHECK } from "../../../run/stepInput.ts";
 import { NEXT_POD_REMEDY } from "../../../server/nextPod.ts";
 import { valueOr } from "../../read/observed.ts";
@@ -48,7 +48,7 @@ export const raftWriteChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     alsoRollback: true,
-    rollbackModes: TO_FILE_STORAGE,
+    rollbackModes: TO_OLD_STORAGE,
     explains: ["followers-admitted"],
     examines: "dry runs of the first server's pod, both for Raft and for a rollback",
     judge: (state, { rollback, stage }) => {

@@ -1,4 +1,4 @@
-import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode.ts";
+import { WRITE_KEEPING_MODES, TO_OLD_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode.ts";
 import { missingVotePaths } from "../../../openbao/raftVotes.ts";
 import { firstHasEveryWrite, otherModeRefusal } from "../../../run/state/rollbackProgress.ts";
 import {
@@ -185,7 +185,7 @@ export const rollbackChecks: readonly Check[] = [
   {
     id: "rollback-old-values",
     stage: "rollback",
-    rollbackModes: TO_FILE_STORAGE,
+    rollbackModes: TO_OLD_STORAGE,
     hazard: {
       ids: ["F96"],
       loss: "the rollback does not know which Helm values to restore, so the server could start with the wrong ones",
@@ -211,7 +211,7 @@ export const rollbackChecks: readonly Check[] = [
   {
     id: "rollback-file-data",
     stage: "rollback",
-    rollbackModes: TO_FILE_STORAGE,
+    rollbackModes: TO_OLD_STORAGE,
     hazard: { ids: ["I18", "F38"], loss: "the standalone server would start without its data" },
     severity: "block",
     waivable: false,
@@ -256,7 +256,7 @@ export const rollbackChecks: readonly Check[] = [
   {
     id: "rollback-same-volume",
     stage: "rollback",
-    rollbackModes: TO_FILE_STORAGE,
+    rollbackModes: TO_OLD_STORAGE,
     hazard: {
       ids: ["I18", "F38"],
       loss: "the rollback would stop OpenBao, and then find no file storage on the volume",
@@ -342,7 +342,7 @@ export const rollbackChecks: readonly Check[] = [
   {
     id: WAY_BACK_CHECK,
     stage: "rollback",
-    rollbackModes: TO_FILE_STORAGE,
+    rollbackModes: TO_OLD_STORAGE,
     hazard: {
       ids: ["I12", "F39"],
       loss: "openbao-0 would not start on its file storage, because OpenBao 2.7 has none, and chart 0.30 selects PebbleDB by default",

@@ -1,6 +1,6 @@
 import { docsPath } from "../../../config/commands.ts";
 import { reaches, type MigrationConfig } from "../../../config/configSchema.ts";
-import { TO_FILE_STORAGE } from "../../../config/rollbackMode.ts";
+import { TO_OLD_STORAGE } from "../../../config/rollbackMode.ts";
 import { NEXT_START_CHECK } from "../../../run/stepInput.ts";
 import { summarize } from "../../../server/successor/findings.ts";
 import { endsOutage, isDataMigrated, isPastStage, migrationIn } from "../../derived/progress.ts";
@@ -21,7 +21,7 @@ export const successorChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     alsoRollback: true,
-    rollbackModes: TO_FILE_STORAGE,
+    rollbackModes: TO_OLD_STORAGE,
     explains: ["evictable-pods"],
     examines:
       "the Secrets, ConfigMaps and claims of every container in the servers' next pods, the nodes that can reach their volumes, and the ResourceQuotas",

@@ -122,7 +122,7 @@ function servesAsRendered(
   const version = tagOf((set && statefulSetView(set).image) ?? "");
   if (storage === undefined) return true;
   if (storage === "pebbledb" || (isFileStorage(storage) && lacksFileStorage(version))) return false;
-  if (!isSource(storage) && wasOnFilesAtBackup(migration)) return false;
+  if (!isSource(storage) && wasOnSourceAtBackup(migration)) return false;
   const serving = Object.values(answers)
     .flatMap((answer) => (answer.known ? answer.value.seal : []))
     .filter((seal) => seal.initialized && seal.storageType === storage);
@@ -137,12 +137,12 @@ function mayBeOnWrongStore(answer: ServerAnswer | undefined, migration: Migratio
   if (answer?.known !== true || migration.recorded.phase.name !== "preparing") return false;
   const { initialized, storageType } = answer.value.seal;
   return (
-    !initialized || storageType === "pebbledb" || (storageType === "raft" && wasOnFilesAtBackup(migration))
+    !initialized || storageType === "pebbledb" || (storageType === "raft" && wasOnSourceAtBackup(migration))
   );
 }
 
 /** True if stage backup has found the data in file storage, and the cutover has not begun. */
-export function wasOnFilesAtBackup(migration: MigrationState): boolean {
+export function wasOnSourceAtBackup(migration: MigrationState): boolean {
   return migration.step("file-copy").isDone && !migration.step(["pause", "stop"]).hasRun;
 }
 

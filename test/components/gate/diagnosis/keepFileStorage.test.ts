@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { readStatus } from "../../../../components/cli/statusCommand.ts";
 import { modeOf, raftValues } from "../../../../components/chart/modes.ts";
-import { keepFileStorage } from "../../../../components/gate/diagnosis/keepFileStorage.ts";
+import { keepOldStorage } from "../../../../components/gate/diagnosis/keepOldStorage.ts";
 import { merged } from "../../../../components/release/values/mergeValues.ts";
 import { argocdSource } from "../../../support/fixtures/argocdFixture.ts";
 import { externalSource } from "../../../support/fixtures/externalFixture.ts";
@@ -41,7 +41,7 @@ function withEmptyFollower(fixture: GateFixture): GateFixture {
 }
 
 function snippetFor(settings: object): Record<string, unknown> {
-  const parts = keepFileStorage(configOf({ ...settings }));
+  const parts = keepOldStorage(configOf({ ...settings }));
   const lines = parts.flatMap((part) => (typeof part !== "string" && "snippet" in part ? part.snippet : []));
   return parse(lines.join("\n")) as Record<string, unknown>;
 }

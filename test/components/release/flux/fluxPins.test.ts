@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { valueIn, VALUES } from "../../../../components/chart/values.ts";
 import { applyRelease } from "../../../../components/release/applyRelease.ts";
-import { PINS_ANNOTATION } from "../../../../components/release/fileStorage/pins.ts";
+import { PINS_ANNOTATION } from "../../../../components/release/oldServer/pins.ts";
 import { PAUSED_ANNOTATION } from "../../../../components/release/release.ts";
 import { resumeAll } from "../../../../components/steps/land/resuming.ts";
 import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";

@@ -4,7 +4,7 @@ import { at } from "../../../../components/cluster/fields.ts";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret.ts";
 import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues.ts";
 import { valueIn, VALUES } from "../../../../components/chart/values.ts";
-import { serverTag } from "../../../../components/release/fileStorage/imageTags.ts";
+import { serverTag } from "../../../../components/release/oldServer/imageTags.ts";
 import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin.ts";
 import { keepRunningImage, refuseUnlessWayBack } from "../../../../components/steps/rollback/wayBack.ts";
 import { runPhases } from "../../../../components/steps/runStep.ts";

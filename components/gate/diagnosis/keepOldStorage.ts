@@ -9,7 +9,7 @@ import { deliveryOf } from "../../release/deliveryOf.ts";
 import { serverValues } from "../checks/shared/valuesRemedy.ts";
 
 /** The chart prefers HA to standalone mode, and sets a node id for Raft in either mode. */
-const FILE_STORAGE = {
+const STANDALONE = {
   [VALUES.standaloneEnabled]: "true",
   [VALUES.haEnabled]: "false",
   [VALUES.raftEnabled]: "false",
@@ -20,7 +20,7 @@ const FILE_STORAGE = {
  * @param rollback how to go back in Helm's history first, if the delivery allows that
  * @param pins the versions to pin, if the server has also got a version without file storage
  */
-export function keepFileStorage(
+export function keepOldStorage(
   config: MigrationConfig,
   rollback: readonly RemedyPart[] = [],
   pins?: string,
@@ -29,7 +29,7 @@ export function keepFileStorage(
     "Revert the change at its source only if no migrated cluster reads the same values, because a revert would take that cluster down. The following changes only this cluster.",
     ...rollback,
     ...deliveryOf(config).advice.overrideHere(config, [
-      ...serverValues(config, FILE_STORAGE),
+      ...serverValues(config, STANDALONE),
       `If your earlier values had a server config, add it from Git's history. If ${VALUES.standaloneConfig} is left out, the server gets the chart's default, without your TLS and seal.`,
       ...(pins === undefined ? [] : [`For this cluster only, also pin ${pins}.`]),
     ]),

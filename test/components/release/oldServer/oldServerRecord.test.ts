@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { FILE_SERVER_ANNOTATION } from "../../../../components/release/fileStorage/fileServerRecord.ts";
+import { FILE_SERVER_ANNOTATION } from "../../../../components/release/oldServer/oldServerRecord.ts";
 import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery.ts";
 import { readRelease } from "../../../../components/release/releaseReader.ts";
 import { resumeAll } from "../../../../components/steps/land/resuming.ts";

@@ -1,7 +1,7 @@
 import type { RemedyPart } from "../../config/remedy.ts";
 import type { StepContext } from "../../run/step.ts";
 import { readRelease } from "../releaseReader.ts";
-import { planFileStorage } from "./fileStoragePlan.ts";
+import { planOldServer } from "./oldServerPlan.ts";
 import { hasPins, pinsOf, showPins } from "./pins.ts";
 
 /**
@@ -12,7 +12,7 @@ import { hasPins, pinsOf, showPins } from "./pins.ts";
 export async function askForPins({ kube, input }: StepContext, forAnyChart = false): Promise<RemedyPart[]> {
   const release = await readRelease(kube, input);
   // The values that this program has pinned are missing from the user's, too.
-  const pins = { ...pinsOf(release), ...(await planFileStorage(kube, input, release, forAnyChart)).pins };
+  const pins = { ...pinsOf(release), ...(await planOldServer(kube, input, release, forAnyChart)).pins };
   if (!hasPins(pins)) return [];
   return [
     "For file storage, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:",

@@ -19,13 +19,13 @@ const recordSchema = z.object({
   config: z.string().optional(),
 });
 
-type FileServer = z.output<typeof recordSchema>;
+type OldServer = z.output<typeof recordSchema>;
 
 /**
  * Returns the annotation for the pause, or none unless the server is set up for file storage.
  * @param chart the chart that has rendered the server
  */
-export async function fileServerRecord(
+export async function oldServerRecord(
   { kube, input }: StepContext,
   release: Release,
   chart: ChartId,
@@ -36,12 +36,12 @@ export async function fileServerRecord(
   const defaults = leftToChart(effectiveValues(release));
   // More people may read an annotation than the ConfigMap, or a Secret with the user's own config.
   const isKept = defaults.includes(VALUES.standaloneConfig) && !containsCredential(fileConfig);
-  const server: FileServer = { chart, defaults, tag, ...(isKept && { config: fileConfig }) };
+  const server: OldServer = { chart, defaults, tag, ...(isKept && { config: fileConfig }) };
   return { [FILE_SERVER_ANNOTATION]: JSON.stringify(server) };
 }
 
 /** Returns the recorded server, or none if the record is missing or invalid. */
-export function serverAtPause({ annotations }: Release): FileServer[] {
+export function serverAtPause({ annotations }: Release): OldServer[] {
   try {
     return [recordSchema.parse(JSON.parse(annotations[FILE_SERVER_ANNOTATION] ?? ""))];
   } catch {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { at } from "../../../../components/cluster/fields.ts";
-import { readLiveServer } from "../../../../components/release/fileStorage/liveServer.ts";
+import { readLiveServer } from "../../../../components/release/oldServer/liveServer.ts";
 import { keepFileConfig } from "../../../../components/release/pause/fileConfig.ts";
 import { helmDelivery } from "../../../../components/release/helm/helmDelivery.ts";
 import { raftLayer } from "../../../../components/release/values/raftLayer.ts";

@@ -18,7 +18,7 @@ import { readLiveServer } from "./liveServer.ts";
 import { pinsOf, type Pins } from "./pins.ts";
 import { classifyStorage } from "../../sources/sourceKinds.ts";
 
-export interface FileStoragePlan {
+export interface OldServerPlan {
   /** Names the chart that the next apply uses, for a message. */
   readonly chart: string;
   /** The values that have to be set. An entry is undefined if the value that the server ran with is not known. */
@@ -29,12 +29,12 @@ export interface FileStoragePlan {
  * Reads what the release needs for file storage. Its values may still select Raft.
  * @param forAnyChart true to rely on none of the chart's defaults
  */
-export async function planFileStorage(
+export async function planOldServer(
   kube: KubeReader,
   name: ReleaseName,
   release: Release,
   forAnyChart = false,
-): Promise<FileStoragePlan> {
+): Promise<OldServerPlan> {
   const delivery = deliveryInfo(name);
   const [next, former, live, pod0] = await Promise.all([
     delivery.nextChart(kube, name, release),

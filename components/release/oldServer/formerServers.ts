@@ -15,7 +15,7 @@ import { recordedRelease } from "../record/helmName.ts";
 import { helmRecord, helmRevisions, type HelmRecord } from "../record/helmRecord.ts";
 import { objectsOf } from "../record/manifestObjects.ts";
 import { chartValues, wantsRaft, type Release, type ReleaseName } from "../release.ts";
-import { serverAtPause } from "./fileServerRecord.ts";
+import { serverAtPause } from "./oldServerRecord.ts";
 import { isAfterFileStorage, serverTag } from "./imageTags.ts";
 import { leftToChart } from "./pins.ts";
 import { suppliedServer } from "./suppliedServer.ts";
