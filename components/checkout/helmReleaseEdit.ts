@@ -67,7 +67,7 @@ function editsFor(
 ): YamlEdit[] {
   const services = (options.serviceValues ?? []).map((name) => scalarEdit(name, false));
   const isRaftAlready = keepsValues(values, options);
-  // A patch selects Raft even if the base does, because an earlier patch may have kept this server on file storage.
+  // A patch selects Raft even if the base does, because an earlier patch may have kept this server on the old storage.
   if (isRaftAlready && options.patch === undefined) return [...replicaEdits(values, options), ...services];
   return [
     scalarEdit(VALUES.standaloneEnabled, false),

@@ -49,8 +49,8 @@ export function pullRequestText(request: PullRequest): string {
     "",
     `${ONLY_FOR_MIGRATED_SERVERS} This program cannot see who reads these files from another repository or a pipeline.`,
     "",
-    "**Do not revert this to roll back.** With the old values the server would start on the old file storage, where everything",
-    "written since the migration is missing. To roll back, ask the people who ran the migration. The old file storage, its",
+    "**Do not revert this to roll back.** With the old values the server would start on the old store, where everything",
+    "written since the migration is missing. To roll back, ask the people who ran the migration. The old store, its",
     "volume and the key Secret are unchanged.",
     "",
   ].join("\n");

@@ -1,4 +1,4 @@
-// Recognises the init container that copies the file storage to Raft, which the server's pod template has during
+// Recognises the init container that copies the old store to Raft, which the server's pod template has during
 // the cutover (docs/adr/0020-the-cutover-is-a-pod-restart.md).
 import type { V1ContainerStatus, V1Pod, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
 import { listAt, textAt } from "./fields.ts";

@@ -77,7 +77,7 @@ export type OnNode = { node: string };
 export type Generation = { generation: number };
 export type Values = { rendered: Storage; replicas: number; flipped: boolean };
 export type Inventory = { entries: number; clusterId: string; version: string };
-/** A digest of the files in which the file storage keeps the issuers of identity tokens. It is empty if there are none. */
+/** A digest of the files in which the old store keeps the issuers of identity tokens. It is empty if there are none. */
 export type IssuerFiles = { issuerFiles: string };
 export type Manifest = { entries: number; manifest: string };
 /** A file on the machine that ran the step. `file` is the path as the user gave it. */
@@ -108,7 +108,7 @@ export type Drill = LocalBackupFile & {
   lost: number;
 };
 /**
- * The numbers of damaged entries in the old file storage that a Job has restored, and that it could not
+ * The numbers of damaged entries in the old store that a Job has restored, and that it could not
  * restore.
  */
 export type Repair = { restoredEntries: number; damagedEntries: number; superseded: boolean };

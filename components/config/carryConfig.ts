@@ -39,7 +39,7 @@ export const backupSchema = z.strictObject({
   file: localPath
     .optional()
     .describe(
-      "file on this machine to which stage backup saves a copy of the file storage, with mode 0600; default: openbao-backup.RELEASE-ID.tar.gz in the project folder, unless check backup-off-volume is waived",
+      "file on this machine to which stage backup saves a copy of the old store, with mode 0600; default: openbao-backup.RELEASE-ID.tar.gz in the project folder, unless check backup-off-volume is waived",
     ),
   snapshotFile: localPath
     .optional()

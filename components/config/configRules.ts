@@ -98,7 +98,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
         found: `${rollback}, but carry is ${carry}`,
         expected:
           rollback === "discard-writes"
-            ? "false or keep-writes, because the server was already on Raft, and has no file storage to go back to [F80]"
+            ? "false or keep-writes, because the server was already on Raft, and has no old store to go back to [F80]"
             : "another rollback mode, because keep-writes is only possible with the migration methods migrate and none [F80]",
         fix: [
           `${docsPath("rollback.md")} lists the rollback modes of each migration method. The mode one-node keeps every write:`,
@@ -113,7 +113,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
       : [
           cleanupFinding(
             `a value, but carry is ${carry}`,
-            "no value, because only the migration method migrate leaves an old file storage to remove",
+            "no value, because only the migration method migrate leaves an old store to remove",
           ),
         ],
   ),
@@ -122,7 +122,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
       ? [
           cleanupFinding(
             `a value, but rollback is ${rollback}`,
-            "no value, because a rollback needs the old file storage",
+            "no value, because a rollback needs the old store",
           ),
         ]
       : [],
@@ -133,7 +133,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
       : [
           cleanupFinding(
             `a value, but stage is ${stage}`,
-            "no value until stage land is done, because a rollback needs the old file storage",
+            "no value until stage land is done, because a rollback needs the old store",
           ),
         ],
   ),
@@ -145,7 +145,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
     if (cleanup === undefined || fits) return [];
     const wanted = cleanupFinding(
       JSON.stringify(cleanup.fileData),
-      `${claim}, the PersistentVolumeClaim that contains the old file storage`,
+      `${claim}, the PersistentVolumeClaim that contains the old store`,
     );
     const fix = change("cleanup.fileData", claim);
     return [{ ...wanted, key: "cleanup.fileData", fix }];

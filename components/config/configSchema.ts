@@ -49,7 +49,7 @@ export function reaches(furthest: Stage, stage: Stage): boolean {
 /** The config key `cleanup`: what to delete once the migration is complete (after stage land). */
 const cleanupSchema = z.strictObject({
   fileData: dnsLabel.describe(
-    "name of the PersistentVolumeClaim data-RELEASE-0, as confirmation that the old file storage on it may be deleted; only if the config key carry is migrate",
+    "name of the PersistentVolumeClaim data-RELEASE-0, as confirmation that the old store on it may be deleted; only if the config key carry is migrate",
   ),
 });
 
@@ -264,7 +264,7 @@ export const configSchema = z.strictObject({
   cleanup: cleanupSchema
     .optional()
     .describe(
-      "deletes the old file storage, those of earlier attempts and their copies from the data volume, after stage land",
+      "deletes the old store, those of earlier attempts and their copies from the data volume, after stage land",
     ),
   harden: hardenSchema
     .optional()

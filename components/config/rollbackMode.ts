@@ -9,14 +9,14 @@ export const ROLLBACK_MODES = [...WRITE_KEEPING_MODES, "discard-writes"] as cons
 export type WriteKeepingMode = (typeof WRITE_KEEPING_MODES)[number];
 export type RollbackMode = (typeof ROLLBACK_MODES)[number];
 
-/** The rollback modes that end on file storage. */
+/** The rollback modes that end on the old storage. */
 export const TO_OLD_STORAGE: readonly RollbackMode[] = ["keep-writes", "discard-writes"];
 
 export const rollbackSchema = z
   .literal([false, true, ...ROLLBACK_MODES])
   .default(false)
   .describe(
-    "rolls the migration back instead of continuing it: true or keep-writes (to the single server as it was, keeping every write), one-node (to one node on Raft, keeping every write), or discard-writes (to the file storage as it was at the cutover, losing all later writes)",
+    "rolls the migration back instead of continuing it: true or keep-writes (to the single server as it was, keeping every write), one-node (to one node on Raft, keeping every write), or discard-writes (to the old store as it was at the cutover, losing all later writes)",
   );
 
 /**

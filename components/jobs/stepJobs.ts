@@ -16,7 +16,7 @@ interface ListedVolumes {
 }
 
 /**
- * Describes the Job that makes the backup copy of the file storage. Steps run the Jobs of this file, and the
+ * Describes the Job that makes the backup copy of the old store. Steps run the Jobs of this file, and the
  * preflight gate submits them as dry runs beforehand, to check that the API server admits them.
  */
 export function fileCopyJob(
@@ -193,7 +193,7 @@ export const FENCE = JSON.stringify({
 
 /**
  * Describes the Job that sets or removes the two files that keep a server from starting: the guard (for Raft)
- * and the fence file (for file storage). It may run beside the server, because a running server reads neither
+ * and the fence file (for the old storage). It may run beside the server, because a running server reads neither
  * file.
  */
 export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: string): NodeJob {
@@ -230,7 +230,7 @@ export function withLessMemory(job: NodeJob): NodeJob {
 }
 
 /**
- * Describes the Job that copies the file storage to Raft. With `memory: false`, it uses less memory and takes
+ * Describes the Job that copies the old store to Raft. With `memory: false`, it uses less memory and takes
  * longer.
  */
 export function carryJob(

@@ -23,7 +23,7 @@ export interface MeasuredStore {
   readonly times?: TrialTimes;
 }
 
-/** Returns what the journal knows about the file storage, or undefined before stage backup has counted its entries. */
+/** Returns what the journal knows about the old store, or undefined before stage backup has counted its entries. */
 export function measuredStore(migration: StepRecords): MeasuredStore | undefined {
   const entries = migration.step("file-copy").result?.observed.entries;
   if (entries === undefined || !(entries > 0)) return undefined;

@@ -77,7 +77,7 @@ export async function repeatOutageNotice(ctx: StepContext): Promise<void> {
   if (ctx.input.withNext === true || !DURING_OUTAGE.includes(ctx.input.step)) return;
   const migration = await readState(ctx);
   const last = migration.step([...STOP_STEPS, ...UNSEAL_STEPS]).outcome;
-  // After a rollback by hand, step rollback-stop finds the server running on file storage, and does not stop it.
+  // After a rollback by hand, step rollback-stop finds the server running on the old storage, and does not stop it.
   const isFound = last?.step === "rollback-stop" && last !== migration.step("rollback-stop").result;
   if (isFound && at(last.observed, "replicas") !== 0) return;
   if (!STOP_STEPS.some((step) => step === last?.step)) return;

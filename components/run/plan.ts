@@ -105,7 +105,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["trial-cutover",        "trial",             "keys", FILES,    "F23 F119 I11 I18", REPEATED],
     ["reseed-check",         "reseedCheck",       "",     RESEED,   "I48", REPEATED],
     ["ask-raft-values",      "askRaftValues",     "",     FILES,    "F40 F53 F56 H5", IF_EXTERNAL],
-    // Step stop has two lines, because only on file storage does it check that the key was tested, and apply
+    // Step stop has two lines, because only on the old storage does it check that the key was tested, and apply
     // the Helm values.
     ["stop",                 "stop",              "keys", FILES,    "F22 F23 F24 F40 F54 H5"],
     ["stop",                 "stop",              "keys", EMPTY,    "F22 F23"],
@@ -266,7 +266,7 @@ export function outageSteps(method: MigrationMethod): StepName[] {
   return method.copiesEntries ? stepsInStop("cutover", method, "outage") : [];
 }
 
-/** Returns, in order, the steps that the process of step rollback-stop continues with, after a migration from file storage. */
+/** Returns, in order, the steps that the process of step rollback-stop continues with, after a migration from the old storage. */
 export function rollbackOutageSteps(method: MigrationMethod): StepName[] {
   return method.copiesEntries ? stepsInStop("rollback", method, "outage") : [];
 }

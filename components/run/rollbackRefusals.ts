@@ -21,7 +21,7 @@ export function formatAge(time: string | undefined, now: Date): string {
  * follows the name of the key Secret or the key file.
  */
 export const OTHER_KEY =
-  "contains an unseal key that differs from the key of the file storage. Save a copy of the current key, because Raft needs it, and then put the file storage's key in its place. Nothing was stopped";
+  "contains an unseal key that differs from the key of the old store. Save a copy of the current key, because Raft needs it, and then put the old store's key in its place. Nothing was stopped";
 
 /**
  * Returns the reason why a migration on this migration method cannot be rolled back, or undefined if it can.
@@ -43,11 +43,11 @@ export function methodRefusal(
  * The message of `methodRefusal`. It is true for every kind of source, and makes clear that the old store still
  * exists.
  */
-const OTHER_METHOD = `a rollback works only for a migration from file storage, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: file storage is at the volume's root, and a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place). Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
+const OTHER_METHOD = `a rollback works only for a migration from the old storage, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: file storage is at the volume's root, and a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place). Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
 
 /**
  * The advice for a server that runs on Raft, although neither a suspended release nor the journal shows that
- * this program has copied it from file storage.
+ * this program has copied it from the old storage.
  */
 export const ALREADY_MIGRATED =
   "if stage land has completed, the migration is finished, and must not be begun again. If the source was on Raft from the start, set openbao-migration:carry to none or restore";
@@ -58,7 +58,7 @@ export const ALREADY_MIGRATED =
  */
 export function landedRefusal({ phase, oldStore }: MigrationState, now: Date): string {
   const since = phase.name === "landed" ? ` at ${phase.at}` : "";
-  return `the migration was made permanent by stage land${since}, so it can no longer be rolled back: the file storage was last written at ${formatAge(oldStore.lastWrittenAt, now)}, and every write since then would be lost`;
+  return `the migration was made permanent by stage land${since}, so it can no longer be rolled back: the old store was last written at ${formatAge(oldStore.lastWrittenAt, now)}, and every write since then would be lost`;
 }
 
 /** Returns true if a claim was created after the cutover had stopped the old server, and so cannot have its store. */

@@ -35,7 +35,7 @@ export const FOLLOWER_NODES_CHECK = "nodes-for-replicas";
 /** The id of the gate's check for files that only the first server has, which the trial migration repeats. */
 export const OWN_FILES_CHECK = "files-on-volume";
 
-/** The id of the gate's check that the server can start on its file storage, which a rollback repeats before the stop. */
+/** The id of the gate's check that the server can start on its old store, which a rollback repeats before the stop. */
 export const WAY_BACK_CHECK = "rollback-version";
 
 /** The id of the gate's check for a token_reviewer_jwt that ends with the server's pod, which step inventory-cutover repeats. */

@@ -5,7 +5,7 @@ import type { StepRecords } from "../cluster/stepRecords.ts";
 
 /** The facts about the content of the old store on which the Raft config depends. */
 export interface StoreFacts {
-  /** The size in bytes of the largest file in the file storage. @default 0 */
+  /** The size in bytes of the largest file in the old store. @default 0 */
   readonly largestFile?: number;
   /** True if a transit mount caches its keys, or if the version would easily lose the key of a later one. @default false */
   readonly risksTransitKeys?: boolean;

@@ -1,5 +1,5 @@
 // Once the Helm values select Raft, the chart routes its Ingress, its routes and the UI Service to the pod
-// that is labelled as active. A server on file storage never sets that label on itself, nor does a Raft node
+// that is labelled as active. A server on the old storage never sets that label on itself, nor does a Raft node
 // without service registration, so this program sets it until that server is stopped.
 import type { PlannedWrite } from "../cluster/dryRun.ts";
 import { KubeError } from "../cluster/kubeClient.ts";

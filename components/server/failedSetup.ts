@@ -1,6 +1,6 @@
 // Recognises in a server's log that its post-unseal setup has failed, and gives the remedy. That setup loads the mounts
 // and the audit devices. After a failure, a server on Raft stays unsealed, gives up the leadership, and tries again
-// whenever it is elected. A server on file storage seals itself again.
+// whenever it is elected. A server on the old storage seals itself again.
 import { posix } from "node:path";
 import { docsPath, kubectl, own } from "../config/commands.ts";
 import type { RemedyPart } from "../config/remedy.ts";

@@ -114,7 +114,7 @@ export async function untilLeaderOnly(ctx: StepContext): Promise<void> {
 }
 
 /**
- * Makes the Service route to every server again. Every rollback calls this, because a server on file storage
+ * Makes the Service route to every server again. Every rollback calls this, because a server on the old storage
  * does not have the active label and would get no traffic.
  */
 export async function endLeaderOnly(ctx: StepContext): Promise<void> {

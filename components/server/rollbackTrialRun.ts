@@ -44,7 +44,7 @@ export interface RollbackTrialOptions {
 
 /**
  * The result of trying the rollback on a copy: the inventory (the list of the content) of the test copy on
- * Raft, and its inventory at the second start on file storage.
+ * Raft, and its inventory at the second start on the old storage.
  */
 export interface RollbackTrialResult {
   readonly facts: Facts<"rollback-trial">;
@@ -53,7 +53,7 @@ export interface RollbackTrialResult {
 }
 
 /**
- * Tests the rollback from Raft to file storage on a copy of the data, without changing the real store. The
+ * Tests the rollback from Raft to the old storage on a copy of the data, without changing the real store. The
  * Job leaves the mount tables, converted to the format of file storage, on the volume for the real rollback.
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */

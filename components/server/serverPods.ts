@@ -103,7 +103,7 @@ export function lostNodeRemedy(pods: readonly string[]): readonly RemedyPart[] {
 }
 
 /**
- * Returns the server pods that may still serve clients or write to the file storage. If the only remaining
+ * Returns the server pods that may still serve clients or write to the old store. If the only remaining
  * pod is a deleted follower on an unreachable node, it is ignored: even if it is still running, one voter out
  * of several cannot become the leader. Two remaining pods could form a quorum, so they are never ignored.
  */

@@ -64,7 +64,7 @@ async function serverLog(ctx: StepContext, pod: string): Promise<string> {
 /**
  * Returns the instructions for repairing a stuck follower, which must rejoin with an empty store. That is
  * only safe while another node is the leader. The volume of the first pod must not be deleted, because it may
- * contain the old file storage.
+ * contain the old store.
  */
 async function remedy(ctx: StepContext, pod: string): Promise<Remedy> {
   const leader = await currentLeader(ctx);

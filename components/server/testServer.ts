@@ -383,12 +383,12 @@ function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: 
   }
   throwUnlessSucceeded(result, {
     21: [
-      "a client has just written an entry to Raft that cannot be stored in file storage. Run the same command again to see which entry it is",
+      "a client has just written an entry to Raft that cannot be stored in the old storage. Run the same command again to see which entry it is",
       "F78",
     ],
-    22: ["no core/_keyring was found: the volume does not contain the file storage at its root", "I18"],
+    22: ["no core/_keyring was found: the volume does not contain the old store at its root", "I18"],
     24: [
-      `the volume has no room for ${copy.name === "trial" ? "the trial's copy of the file storage" : "the new file storage"}. Enlarge the volume`,
+      `the volume has no room for ${copy.name === "trial" ? "the trial's copy of the old store" : "the new store"}. Enlarge the volume`,
       "F33",
     ],
     26: [

@@ -64,7 +64,7 @@ export interface TrialOptions<T> {
   readonly unloaded?: readonly Mount[];
   /** The config that the server is expected to get on Raft, which OpenBao judges first. @default none */
   readonly raftConfig?: ConfigTrial | undefined;
-  /** Reads the test server, on Raft at its second start, and on file storage for the control. */
+  /** Reads the test server, on Raft at its second start, and on the old storage for the control. */
   readonly read: Read<T>;
   /** Decides from what was read on Raft whether the control is unsealed and read, too. */
   readonly needsControl: (migrated: T, unsealMethod: UnsealMethod) => Promise<boolean>;
@@ -73,15 +73,15 @@ export interface TrialOptions<T> {
 export interface TrialResult<T> {
   readonly facts: Facts<"trial">;
   readonly migrated: T;
-  /** What the same frozen state contains when it stays on file storage. */
+  /** What the same frozen state contains when it stays on the old storage. */
   readonly control?: T;
 }
 
 /**
- * Runs the trial migration, without changing the real server. A Job migrates a copy of the file storage to
+ * Runs the trial migration, without changing the real server. A Job migrates a copy of the old store to
  * Raft, and starts a test server on it twice. After the first start, the mount tables are repaired if this
  * OpenBao version needs that. The second start shows how every later start will behave, and opens the storage entries. The
- * last start serves the same copy from file storage, as the control.
+ * last start serves the same copy from the old storage, as the control.
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */
 export async function runTrialMigration<T>(
@@ -116,7 +116,7 @@ export async function runTrialMigration<T>(
   return { facts: { ...facts, repaired, opener: recordedMethod, store, terms, version }, ...read };
 }
 
-/** Starts only the control, in order to read the file storage as it is now, without the real server. */
+/** Starts only the control, in order to read the old store as it is now, without the real server. */
 export async function readControl<T>(
   ctx: StepContext<"trial">,
   options: Omit<TrialOptions<T>, "needsControl">,

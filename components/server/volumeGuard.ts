@@ -15,10 +15,10 @@ export async function setGuard(ctx: StepContext, guard: Guard, node: string | un
   const result = await runJob(ctx, guardJob(ctx.input, guard, node));
   throwUnlessSucceeded(result, {
     20: [
-      "next to the file storage, the volume contains a Raft store that this program did not create, and that is initialised or in use. Check what that store contains, and then move vault.db and the folder raft elsewhere",
+      "next to the old store, the volume contains a Raft store that this program did not create, and that is initialised or in use. Check what that store contains, and then move vault.db and the folder raft elsewhere",
       "F19",
     ],
-    22: ["no core/_keyring was found: the volume does not contain the file storage at its root", "I18"],
+    22: ["no core/_keyring was found: the volume does not contain the old store at its root", "I18"],
     24: VOLUME_FULL,
     29: MISSING_TOOL,
   });

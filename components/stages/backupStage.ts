@@ -11,7 +11,7 @@ export interface BackupStageArgs extends StageArgs {
 }
 
 /**
- * Stage backup takes an inventory of OpenBao's content, makes a verified copy of the file storage, and tests
+ * Stage backup takes an inventory of OpenBao's content, makes a verified copy of the old store, and tests
  * that the stored key unseals it.
  */
 export class BackupStage extends MigrationStage {
@@ -22,7 +22,7 @@ export class BackupStage extends MigrationStage {
 
     this.step("inventory-backup");
 
-    // Migration method migrate: copy the file storage, test the key on it, and migrate a copy as a trial.
+    // Migration method migrate: copy the old store, test the key on it, and migrate a copy as a trial.
     this.step("file-copy");
     this.step("key-proof", testsKey);
     this.step("trial");

@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { MigrationStage, type StageArgs } from "./stage.ts";
 
 /**
- * Stage cleanup removes the old file storage from the volume that the config names. It can run only after the
+ * Stage cleanup removes the old store from the volume that the config names. It can run only after the
  * migration was made permanent (stage land).
  */
 export class CleanupStage extends MigrationStage {

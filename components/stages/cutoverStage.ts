@@ -36,7 +36,7 @@ export class CutoverStage extends MigrationStage {
     // 2. If the user's own tool applies the chart, show the user the Helm values for Raft.
     this.step("ask-raft-values", { after: userAppliesValues ? this.raftValues(name, args) : [] });
 
-    // 3. The outage: stop the server, and copy the data or move it aside. In a migration from file storage, step stop
+    // 3. The outage: stop the server, and copy the data or move it aside. In a migration from the old storage, step stop
     // first applies the Helm values, and its process does the work of carry, flip, roll and unseal-0, which then find it done.
     this.step("stop");
     this.step("carry");

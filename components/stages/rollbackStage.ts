@@ -29,7 +29,7 @@ export class RollbackStage extends MigrationStage {
     this.step("rollback-one-node");
     this.step("rollback-former-values");
 
-    // 3. Back to file storage. The outage lasts from step rollback-stop to step rollback-unseal.
+    // 3. Back to the old storage. The outage lasts from step rollback-stop to step rollback-unseal.
     this.step("rollback-ask-values");
     this.step("rollback-key");
     this.step("rollback-stop");

@@ -158,7 +158,7 @@ async function testVolumesOfPod(
       ],
       27: [
         `the data volume data-${pod} has less than 32 MiB left. Once it is full, OpenBao refuses every write. Nothing was changed. ` +
-          `Enlarge its PersistentVolumeClaim, or delete your own files from the volume. Do not delete the old file storage: a rollback needs it until stage land`,
+          `Enlarge its PersistentVolumeClaim, or delete your own files from the volume. Do not delete the old store: a rollback needs it until stage land`,
         "F34",
       ],
       29: MISSING_TOOL,

@@ -75,14 +75,14 @@ export function inventoryStep(
         return {
           state: "refuse",
           hazard: "H2",
-          why: `${ctx.input.release}-0: ${found}; expected an unsealed server${ctx.input.method.copiesEntries ? " on file storage" : ""}`,
+          why: `${ctx.input.release}-0: ${found}; expected an unsealed server${ctx.input.method.copiesEntries ? " on the old storage" : ""}`,
         };
       }
       return { state: "todo", observed: { clusterId: status0.clusterId, version: status0.version } };
     },
 
     async act(ctx): Promise<void> {
-      // In a migration from file storage, only names are listed here. The trial migration reads the secrets
+      // In a migration from the old storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
       const { method, release } = ctx.input;
       const namesOnly = method.copiesEntries && of === "source";

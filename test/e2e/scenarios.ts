@@ -61,7 +61,7 @@ const KEPT_WRITES = "the rollback (keep-writes) kept every acknowledged write";
 const ONE_NODE_KEPT_WRITES = "the rollback (one-node) kept every acknowledged write";
 const FORMER_VALUES = "after the rollback, the server has its former values";
 const TOO_LONG_NAME =
-  "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only";
+  "an entry whose name is too long for the old storage is refused before any server stops, and is reported by its id only";
 const AFTER_NOT_READY =
   "no request failed that opened a new connection later than 10 s after Kubernetes marked the pod as not ready";
 const SYNCED = "the Application is Synced and has its original sync policy";
@@ -259,7 +259,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     until: "land",
     claims: [
       SAME_SEAL,
-      "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+      "--undo-on-failure returned a failed cutover to the old storage, with every acknowledged write",
       `after the migration, ${IDENTITY}`,
       `after the rollback, ${USER_FILES}`,
       "the rollback needed no commit",

@@ -13,7 +13,7 @@ export const USAGE = `npm run faults -- --runs N --seed S [options]
   --pairs           break two things in each stage
   --carry METHOD    test another migration method; a reseed also takes --storage file and --sops
   --rollback STAGE  go to that stage and roll back, before the faults
-  --cleanup         remove the old file storage at the end
+  --cleanup         remove the old store at the end
   --until STAGE     end after that stage
   --at-once         run all stages in one pulumi up, with one fault
   --steps A,B       inject faults only into the calls of these steps

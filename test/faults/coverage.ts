@@ -85,7 +85,7 @@ export const FAULT_ROWS: readonly FaultRow[] = [
   {
     row: 21,
     fault: "value larger than max_entry_size",
-    also: "each rehearsal of a source on file storage moves one secret of 1.5 MB",
+    also: "each rehearsal of a source on the old storage moves one secret of 1.5 MB",
   },
   { row: 22, fault: "second writer on the volume" },
   { row: 23, fault: "writes acknowledged just before the stop", also: "the client load of every run" },

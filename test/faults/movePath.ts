@@ -90,7 +90,7 @@ export function movePathOf(values: {
     );
   if (!copiesEntries && rollback !== undefined && storage === undefined)
     throw new Error(
-      `--carry ${method} with --rollback: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
+      `--carry ${method} with --rollback: only a move from the old storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
     );
   const until = values.until === undefined ? undefined : oneOf("until", values.until, LAST_STAGES);
   if (until !== undefined && (atOnce || cleanup || !copiesEntries))

@@ -113,7 +113,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
     ["the old server is sealed before its stop", "cutover", /^stop: create .*jobs$/, "the pod"],
     ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: /, "the pod"],
     ["a follower is sealed", "rollback of three nodes", /^rollback-trial: /, "all pods"],
-    ["the server is sealed on file storage", "rollback of three nodes", /^rollback-unseal: /, "the pod"],
+    ["the server is sealed on the old storage", "rollback of three nodes", /^rollback-unseal: /, "the pod"],
     [
       "the server is sealed after its unseal",
       "rollback before the Raft values",
@@ -127,7 +127,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
       "the pod",
     ],
     [
-      "the Service has to route to the server on file storage again",
+      "the Service has to route to the server on the old storage again",
       "rollback with a narrowed Service",
       /^rollback-begin: /,
       "none",
@@ -258,7 +258,7 @@ describe("if Pulumi cannot open the stack while OpenBao is down, so that steps m
     ["all servers are sealed", "rollback of three nodes", BEFORE_SCALE, "all pods"],
     ["the servers are stopped", "rollback of three nodes", /^rollback-swap: /, "none"],
     ["the servers are stopped", "discarding rollback of one node", /^rollback-swap: /, "none"],
-    ["the server is sealed on file storage", "rollback of one node", /^rollback-unseal: /, "the pod"],
+    ["the server is sealed on the old storage", "rollback of one node", /^rollback-unseal: /, "the pod"],
   ];
   for (const [state, run, call, restart, other] of STATES)
     it(`the commands that \`status\` prints restore the service if ${state} in ${RUN_TITLES[run]}`, async () => {

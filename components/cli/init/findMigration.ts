@@ -32,7 +32,7 @@ interface Detected extends Partial<Pick<Settings, "delivery">> {
 }
 
 /**
- * Returns the migration of this server, or undefined if none has begun since the last rollback to file storage.
+ * Returns the migration of this server, or undefined if none has begun since the last rollback to the old storage.
  * @throws KubeError if the journal or the settings cannot be read. Without them, a server in the middle of a
  * cutover would be mistaken for one that has always been on Raft.
  */

@@ -183,7 +183,7 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
                   "Files",
                   "",
                   `on the data volume of ${status.release}-0`,
-                  "the old file storage and its backup copy; they stay until you set the config key cleanup",
+                  "the old store and its backup copy; they stay until you set the config key cleanup",
                 ],
               ]
             : []),
@@ -254,7 +254,7 @@ function differenceTables({ status, config, history, cache = "not-set" }: Migrat
     isAdded ? "added" : cache,
     migrationMethod(config).copiesEntries,
   ).map((one) => [describeMounts(one), one.text]);
-  const about = `These are the mounts that the old server had. ${docsPath(DIFFERENCES_PAGE)} has all differences between file storage and Raft.`;
+  const about = `These are the mounts that the old server had. ${docsPath(DIFFERENCES_PAGE)} has all differences between the old storage and Raft.`;
   return rows.length === 0
     ? []
     : [{ title: DIFFERENCES_TITLE, about, head: ["Mounts", "Effect and cure"], rows }];
@@ -313,13 +313,13 @@ function rollbackResult(rollback: Rollback): string {
   if (ended === undefined) return isCurrent ? "Not finished." : "Cancelled: the migration continued.";
   if (mode === "one-node") return "OpenBao went back to one node on Raft, and every write was kept.";
   if (writes === "none")
-    return "OpenBao is on file storage. No server had started on Raft, so no write was lost.";
-  if (writes === "kept") return "OpenBao went back to file storage, and every write was kept.";
+    return "OpenBao is on the old storage. No server had started on Raft, so no write was lost.";
+  if (writes === "kept") return "OpenBao went back to the old storage, and every write was kept.";
   const loss =
     discarded === undefined
       ? "Any writes on Raft were discarded; they could not be counted."
       : `Writes on Raft to ${formatItems(discarded)} were discarded. ${UNCOUNTED_WRITES}`;
-  return `OpenBao went back to the file storage as it was at the cutover. ${loss}`;
+  return `OpenBao went back to the old store as it was at the cutover. ${loss}`;
 }
 
 function outageRow({ cause, stoppedAt, availableAt, duration, isMeasured, copiedAt }: Outage): string[] {
@@ -355,7 +355,7 @@ function describeVerification(entry: JournalEntry): string | undefined {
   const restart = step("restart-nodes").result?.observed;
   const compared = step(COMPARISONS).results[0]?.observed;
   if (carry)
-    return `${formatCount(carry.entries)} storage entries are identical on Raft and in file storage; SHA-256 of their list: ${carry.manifest}`;
+    return `${formatCount(carry.entries)} storage entries are identical on Raft and in the old storage; SHA-256 of their list: ${carry.manifest}`;
   if (restore) return `restored the snapshot with SHA-256 ${restore.sha256}`;
   if (drill?.to !== undefined) return `${drill.to} took over from ${drill.from} in ${drill.seconds} s`;
   if (restart?.whyNotRestarted !== undefined)
@@ -366,9 +366,9 @@ function describeVerification(entry: JournalEntry): string | undefined {
   if (sealedFollower === "gets-traffic") return "a Service sends clients to a sealed follower";
   const copiedBack = step("rollback-swap").result?.observed.kept;
   if (copiedBack !== undefined)
-    return `${formatCount(copiedBack)} storage entries copied from Raft to file storage, and verified`;
+    return `${formatCount(copiedBack)} storage entries copied from Raft to the old storage, and verified`;
   if (step("rollback-trial").result?.observed.equal !== undefined)
-    return "a trial copy was migrated back to file storage, unsealed twice, and its content was compared";
+    return "a trial copy was migrated back to the old storage, unsealed twice, and its content was compared";
   if (compared?.note !== undefined && compared.equal === undefined)
     return entry.step === "compare-verify" ? undefined : "the content could not be compared";
   if (compared) {
@@ -379,7 +379,7 @@ function describeVerification(entry: JournalEntry): string | undefined {
   }
   const file = step("backup-file").result?.observed;
   if (file)
-    return `the file storage was backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
+    return `the old store was backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
   const snapshot = lastVerifiedSnapshot(records)?.observed;
   if (snapshot)
     return `a snapshot was restored, with ${formatCount(snapshot.equal)} items equal; its SHA-256: ${snapshot.sha256}`;

@@ -132,7 +132,7 @@ async function readLoss(
   const { namespace } = config;
   const credentials = { token: () => Promise.resolve(token), keys: () => readKeys(kube, config) };
   const before = await loadInventory({ kube, input: config, ...credentials }, "cutover");
-  if (before === undefined) throw new Error("no inventory of the old file storage is stored");
+  if (before === undefined) throw new Error("no inventory of the old store is stored");
   const hmacKey = await storedInventoryKey(kube, namespace);
   const onRaft = await takeInventory(bao, token, {
     hmacKey,

@@ -18,7 +18,7 @@ const USAGE = `npm run rollback -- STACK [--one-node | --discard-writes] [--yes]
                     and keeps every write
   --one-node        returns to one node on Raft without an outage, and keeps
                     every write
-  --discard-writes  returns to the file storage as it was at the cutover, and
+  --discard-writes  returns to the old store as it was at the cutover, and
                     LOSES all later writes; works even if Raft is broken
   --yes             does not ask for confirmation
   --verbose         shows Pulumi's own output, and lists every check
@@ -78,7 +78,7 @@ export function refuseUnsupportedMode({ stack, mode }: RollbackArguments, config
   ];
   if (!keepsStore)
     alternatives.push(
-      `If the old server was on file storage, you can go back to it and LOSE the writes made on Raft:\n  ${stackCommandLine(rollbackBy("discard-writes"), stack)}`,
+      `If the old server was on the old storage, you can go back to it and LOSE the writes made on Raft:\n  ${stackCommandLine(rollbackBy("discard-writes"), stack)}`,
     );
   throw new Error(
     `Nothing was done: this rollback mode is not available, because the config key carry is ${config.carry}.\n${alternatives.join("\n")}`,

@@ -73,7 +73,7 @@ function requireRepairable(facts: StatusFacts, { config }: CommandContext): void
     ]);
   if (isBackOnOldStore(facts))
     throw new Refused(
-      "the server has opened its file storage again, so Raft may lack the newest writes",
+      "the server has opened its old store again, so Raft may lack the newest writes",
       "I1",
       `Finish the rollback by hand, as ${docsPath("rollback.md#by-hand")} describes.`,
     );
@@ -97,7 +97,7 @@ async function restore(
   if (hasOtherValues) ctx.log("Restoring the Helm values of the migration.");
   if ((hasOtherValues || withdraws) && !(await allPaused(ctx))) await pauseAll(ctx);
   const isOverwritten = await deliveryOf(ctx.input).reclaim(ctx, hasOtherValues);
-  if (withdraws) return ctx.log("The data is still in file storage.", await withdrawRaftValues(ctx));
+  if (withdraws) return ctx.log("The data is still in the old storage.", await withdrawRaftValues(ctx));
   const isRaft =
     ctx.input.method.keepsStore ||
     needsRaftValues(facts) ||

@@ -64,7 +64,7 @@ export interface StageIo {
   isDownInCutover(): Promise<boolean | UndoObstacle>;
   /**
    * Returns true if --undo-on-failure can roll back without the user, who may have to apply the old Helm values.
-   * @throws Error if the stack's migration method has no rollback to file storage that keeps every write
+   * @throws Error if the stack's migration method has no rollback to the old storage that keeps every write
    */
   canUndoAlone(): boolean;
   /**

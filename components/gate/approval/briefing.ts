@@ -54,7 +54,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
     ),
     ...(cleans
       ? [
-          `The old file storage and its copies are DELETED from claim data-${config.release}-0, because the config key cleanup is set. The Raft data on that claim is kept.`,
+          `The old store and its copies are DELETED from claim data-${config.release}-0, because the config key cleanup is set. The Raft data on that claim is kept.`,
         ]
       : []),
   ];
@@ -92,7 +92,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
       asksAgain ? "you are asked once more, before stage cutover stops the server" : undefined,
     ),
   ];
-  if (cleans && due.length === 0) return { lines, question: "Delete the old file storage of" };
+  if (cleans && due.length === 0) return { lines, question: "Delete the old store of" };
   const stages = goal === ofRun.stage ? `stage ${goal}` : `stages ${ofRun.stage} to ${goal}`;
   return {
     lines,
@@ -126,7 +126,7 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
     backup: keepsStore
       ? `saves a Raft snapshot as ${clean(config.snapshot?.file ?? "")}, and verifies it`
       : copiesEntries
-        ? `copies the file storage on its volume${backup?.file === undefined ? "" : ` and to ${clean(backup.file)}`}, and runs a trial migration on that copy`
+        ? `copies the old store on its volume${backup?.file === undefined ? "" : ` and to ${clean(backup.file)}`}, and runs a trial migration on that copy`
         : "saves and checks what the cutover needs",
     cutover: keepsStore
       ? `applies the Helm values for a cluster, and ${release}-0 keeps its id and its data`

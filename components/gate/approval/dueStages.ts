@@ -17,7 +17,7 @@ export function stopsServer(state: ClusterState, config: MigrationConfig): boole
   return dueStages(state, config).includes("cutover") && !state.method.keepsStore && !hasStopped(state);
 }
 
-/** Returns true if the run begins the outage of a rollback to file storage. */
+/** Returns true if the run begins the outage of a rollback to the old storage. */
 export function stopsServersForRollback(state: ClusterState, { rollback }: MigrationConfig): boolean {
   return (
     rollback !== false &&

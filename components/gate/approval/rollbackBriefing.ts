@@ -37,13 +37,13 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
   }
   if (lastWrittenAt === undefined || isSource(server0(state)?.seal.storageType)) {
     const lines = prose(
-      "The rollback undoes what the migration has changed so far. The server runs on file storage, and is not stopped.",
+      "The rollback undoes what the migration has changed so far. The server runs on the old storage, and is not stopped.",
     );
     return { lines, question: "Roll back the migration of" };
   }
   if (config.rollback === "discard-writes") {
     const lines = [
-      ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
+      ...prose(`The rollback stops all servers, and starts ${first} on the old store.`),
       ...briefingRow("Outage", [unsealed, describeVolumeMove(state)].filter(Boolean).join("; ")),
       ...briefingRow("LOST", `every write since ${formatAge(lastWrittenAt, new Date(state.takenAt))}`),
       ...briefingRow(
@@ -57,7 +57,7 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
   const tries = isServed && isDataMigrated(state);
   const lines = [
     ...prose(
-      `The rollback ${tries ? "is first tried on a copy, while OpenBao is still available. Then it stops all servers, copies" : "copies"} the data from Raft back to file storage, starts ${first} on that storage, and compares the content.`,
+      `The rollback ${tries ? "is first tried on a copy, while OpenBao is still available. Then it stops all servers, copies" : "copies"} the data from Raft back to the old storage, starts ${first} on that storage, and compares the content.`,
     ),
     ...briefingRow(
       "Outage",
@@ -71,9 +71,9 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
         : undefined,
     ),
     ...briefingRow("Issuer", describeIssuer(state)),
-    ...briefingRow("Lost", "nothing. Raft's files and the old file storage stay on the volume"),
+    ...briefingRow("Lost", "nothing. Raft's files and the old store stay on the volume"),
   ];
-  return { lines, question: "Roll back to file storage on" };
+  return { lines, question: "Roll back to the old storage on" };
 }
 
 /** Returns the beginning of the sentence about the outage, or "" if nothing has been measured. */

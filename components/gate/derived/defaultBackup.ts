@@ -1,4 +1,4 @@
-// Gives a migration from file storage a backup on this machine, even if its config names none.
+// Gives a migration from the old storage a backup on this machine, even if its config names none.
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { ClusterState } from "../read/clusterState.ts";
 import { valueOr } from "../read/observed.ts";

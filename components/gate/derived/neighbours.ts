@@ -14,7 +14,7 @@ export function neighboursPage(): string {
 export function describeNeighbours(neighbours: readonly Neighbour[]): string | undefined {
   const names = neighbours.filter((one) => one.isOnOldStore).map(({ release }) => clean(release));
   if (names.length === 0) return undefined;
-  return `this namespace also has ${names.join(", ")} on file storage, and ${ONE_AT_A_TIME}`;
+  return `this namespace also has ${names.join(", ")} on the old storage, and ${ONE_AT_A_TIME}`;
 }
 
 /** Returns a clause that says what the other migration means for this release. */

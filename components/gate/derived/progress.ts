@@ -90,7 +90,7 @@ export function selectsRaft({ release, renderedStorage }: ClusterState): boolean
   return valueOr(release, undefined)?.mode === "raft" || valueOr(renderedStorage, undefined) === "raft";
 }
 
-/** Returns true if the cutover's values for Raft are applied, and the old server still runs on file storage. */
+/** Returns true if the cutover's values for Raft are applied, and the old server still runs on the old storage. */
 export function hasValuesAheadOfStop(state: ClusterState): boolean {
   const { phase } = migrationIn(state);
   return (

@@ -78,7 +78,7 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
   const unlabelled = missingActiveLabel(facts, leader);
   const next = nextStartOf(facts);
   const left = isLeftAhead(facts, leader) ? leftValuesAdvice(facts, config.release) : undefined;
-  // The steps only ever switch between file storage and Raft.
+  // The steps only ever switch between the old storage and Raft.
   const isOwnChange = changesStorage(facts) && valueOr(facts.renderedStorage, undefined) !== "pebbledb";
   if (next.opensStore === false && (left !== undefined || !isOwnChange))
     return {
@@ -168,7 +168,7 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: re
 
 /**
  * Returns true if the journal has an open outage, but the next run needs an unsealed server. Either no step has stopped
- * the server that has the data, or the user has chosen to stay on Raft after an attempt to return to file storage.
+ * the server that has the data, or the user has chosen to stay on Raft after an attempt to return to the old storage.
  */
 export function needsKeyBeforeRun(facts: StatusFacts): boolean {
   const migration = migrationIn(facts);

@@ -1,5 +1,5 @@
-// Diagnoses what the Helm values for Raft do while the data is still in file storage. The chart then routes
-// its Ingress to the Service NAME-active, and a new pod no longer opens the file storage.
+// Diagnoses what the Helm values for Raft do while the data is still in the old storage. The chart then routes
+// its Ingress to the Service NAME-active, and a new pod no longer opens the old store.
 import type { EveryStep } from "../../cluster/stepFacts.ts";
 import { kubectl, own } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
@@ -12,7 +12,7 @@ import { ACTIVE_LABEL } from "../../chart/objects.ts";
 import { isServerExposed } from "../derived/exposedServer.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 
-/** Returns true if the server config selects Raft although `pod` runs on file storage. */
+/** Returns true if the server config selects Raft although `pod` runs on the old storage. */
 function isAheadOf(facts: StatusFacts, pod: string): boolean {
   const answer = facts.servers[pod];
   const isOnOldStore = answer?.known === true && isSource(answer.value.seal.storageType);

@@ -79,7 +79,7 @@ function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView)
   const revert = migrationIn(facts).rollback.isUnderWay ? [] : revertChange(facts, config);
   return {
     state: "not-running",
-    cause: `${pod.name} was started on the old file storage, which the migration has blocked with the fence file`,
+    cause: `${pod.name} was started on the old store, which the migration has blocked with the fence file`,
     evidence: ["The data on Raft is intact."],
     remedy: mayReplace(facts, pod) ? replace(pod) : revert,
   };

@@ -43,7 +43,7 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
   const begun = migration.rollback.isUnderWay ? migration.rollback.mode : undefined;
   // A rollback that discards writes would lose what clients wrote to Raft from now on.
   const raftIsAbandoned = (requestedRollbackMode(config) ?? begun) === "discard-writes";
-  // Once the data may have been copied, anything that clients wrote to the file storage would be missing on Raft. A step
+  // Once the data may have been copied, anything that clients wrote to the old store would be missing on Raft. A step
   // stop that ended before that point has left the old server in charge. A copy in the pod would have fenced that server.
   const mayBeCopied =
     migration.step("stop").hasPassed ||

@@ -203,7 +203,7 @@ export interface ClusterState extends FluxState {
   readonly helm: Observed<HelmView | undefined>;
   /** Describes the edits of the live objects that applying the chart would undo without the user's consent. */
   readonly lostEdits: Observed<EditsView | undefined>;
-  /** Undefined unless the config asks for a rollback to file storage. */
+  /** Undefined unless the config asks for a rollback to the old storage. */
   readonly wayBack: Observed<WayBackView | undefined>;
   readonly cronJobs: Observed<readonly (JobView & { readonly suspended: boolean })[]>;
   readonly jobs: Observed<readonly JobView[]>;

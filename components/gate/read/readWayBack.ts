@@ -5,7 +5,7 @@ import { findWayBack } from "../../steps/rollback/wayBack.ts";
 import { known, type Observed } from "./observed.ts";
 import type { Reader } from "./reader.ts";
 
-/** What a rollback to file storage will apply. The server config is left out, because it can contain a credential. */
+/** What a rollback to the old storage will apply. The server config is left out, because it can contain a credential. */
 export interface WayBackView {
   readonly chart: string;
   /** The names of the Helm values that take the place of the chart's defaults. */
@@ -13,7 +13,7 @@ export interface WayBackView {
   readonly obstacle: Obstacle | undefined;
 }
 
-/** Reads nothing unless the config asks for a rollback to file storage. */
+/** Reads nothing unless the config asks for a rollback to the old storage. */
 export async function readWayBack(
   { config, read }: Reader,
   releaseObject: Promise<Observed<Release | undefined>>,

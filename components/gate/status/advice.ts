@@ -225,11 +225,11 @@ function afterRollbackByHand(facts: StatusFacts, { state }: Diagnosis): Advice {
   const page = docsPath("rollback.md#by-hand");
   if (!wasFenced || !servesAlone || isFirstClaimReplaced(facts))
     return {
-      text: `The server is on file storage again, without what was written on Raft. Run no stage. If you have rolled back by hand, finish as ${page} describes.`,
+      text: `The server is on the old storage again, without what was written on Raft. Run no stage. If you have rolled back by hand, finish as ${page} describes.`,
       commands: [],
     };
   return {
-    text: `Somebody has rolled back by hand, without what was written on Raft: see ${page}. To finish that rollback, and keep the running file storage as it is:`,
+    text: `Somebody has rolled back by hand, without what was written on Raft: see ${page}. To finish that rollback, and keep the running store as it is:`,
     commands: [rollback("discard-writes")],
   };
 }
@@ -276,11 +276,11 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
       : { text: `A rollback is only possible by hand: see ${docsPath("rollback.md")}.`, commands: [] };
   }
   if (facts.method.copiesEntries)
-    return advice("To roll back to file storage and keep every write:", "keep-writes");
+    return advice("To roll back to the old storage and keep every write:", "keep-writes");
   // Once step flip has switched the Helm values to Raft, key holders or a hook can unseal the server without
   // any step noticing, so clients may already have written to Raft.
   const loss = migration.step("flip").hasRun
     ? " as it was when the server stopped, WITHOUT any later writes"
     : "";
-  return advice(`To roll back to the file storage${loss}:`, "discard-writes");
+  return advice(`To roll back to the old store${loss}:`, "discard-writes");
 }

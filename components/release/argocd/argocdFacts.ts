@@ -38,7 +38,7 @@ export const argocdFacts: DeliveryFacts = {
     ],
     merge: (branch) => [
       `Merge branch ${branch}, and run stage land again. It switches the Application's automatic sync on again. Do not sync`,
-      "the Application before the merge, because Git still asks for the old file storage.",
+      "the Application before the merge, because Git still asks for the old store.",
     ],
   },
 

@@ -54,7 +54,7 @@ export async function findOverriddenValues(
   const isCurrent = isJustApplied || delivery.userAppliesValues || !release.suspended;
   const found = ahead.length === 0 && isCurrent ? overriddenIn(recorded, objects, name.release) : ahead;
   if (found.length === 0) return undefined;
-  // A server on file storage must not get the values for Raft while no run is there to migrate its data.
+  // A server on the old storage must not get the values for Raft while no run is there to migrate its data.
   const applyAgain =
     wantsRaft(release) && !isJustApplied
       ? "Then apply the chart again with your tool."
@@ -112,7 +112,7 @@ function neededFields(
       path: ["data", CONFIG_KEY],
       describeWrong: (value) =>
         isSource(storageTypeIn(String(value)))
-          ? `ConfigMap ${configMapName(release)} a server config with file storage, expected Raft`
+          ? `ConfigMap ${configMapName(release)} a server config with the old storage, expected Raft`
           : undefined,
     },
     {

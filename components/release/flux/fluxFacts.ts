@@ -73,7 +73,7 @@ export const fluxFacts: DeliveryFacts = {
     ],
     merge: (branch) => [
       `Merge branch ${branch}, then repeat stage \`land\`. It waits until Flux has the merge, and resumes Flux. Until`,
-      "then Git still asks for the old file storage, so Flux stays paused.",
+      "then Git still asks for the old store, so Flux stays paused.",
     ],
   },
 

@@ -237,7 +237,7 @@ async function ownedDifferences(
 }
 
 /**
- * Makes sure after a rollback that the HelmRelease, as its manifest has it, starts the server on file storage. The chart
+ * Makes sure after a rollback that the HelmRelease, as its manifest has it, starts the server on the old storage. The chart
  * may have changed during the pause, in Git or through a version range.
  * @throws ChartHasChanged if Git lacks a value for that
  */
@@ -266,7 +266,7 @@ async function keepOldStorage(ctx: StepContext, before: HelmRelease): Promise<vo
   );
   await addPins(ctx, release, knownPins(pins));
   throw new ChartHasChanged(
-    `OpenBao is available on file storage, but Flux and the CronJobs stay paused: with ${chart}, the server may not start on its file storage unless Git sets ${namePins(pins)}`,
+    `OpenBao is available on the old storage, but Flux and the CronJobs stay paused: with ${chart}, the server may not start on its old store unless Git sets ${namePins(pins)}`,
     "F69",
     [
       isChartInFolder(requireHelmRelease(release))

@@ -52,7 +52,7 @@ export const helmFacts: DeliveryFacts = {
     ],
     merge: (branch) => [
       `Merge branch ${branch} before anybody upgrades the release with values from Git. Until then Git still asks for the`,
-      "old file storage.",
+      "old store.",
     ],
   },
 

@@ -112,7 +112,7 @@ async function upgradeOnce(ctx: StepContext, pendingSeconds: number): Promise<vo
 }
 
 /**
- * Restores the official chart's defaults for a return to file storage. `helm upgrade --reuse-values` records the release's
+ * Restores the official chart's defaults for a return to the old storage. `helm upgrade --reuse-values` records the release's
  * values as the chart's defaults, so after such an upgrade on Raft, removing the migration's values would change nothing.
  */
 async function withoutRaftDefaults(

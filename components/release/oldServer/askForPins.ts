@@ -5,7 +5,7 @@ import { planOldServer } from "./oldServerPlan.ts";
 import { hasPins, pinsOf, showPins } from "./pins.ts";
 
 /**
- * Tells a user whose Helm values cannot be read what those need for file storage. Returns nothing if the chart's defaults
+ * Tells a user whose Helm values cannot be read what those need for the old storage. Returns nothing if the chart's defaults
  * are known to be enough.
  * @param forAnyChart true if it is not known which chart will be applied
  */
@@ -15,7 +15,7 @@ export async function askForPins({ kube, input }: StepContext, forAnyChart = fal
   const pins = { ...pinsOf(release), ...(await planOldServer(kube, input, release, forAnyChart)).pins };
   if (!hasPins(pins)) return [];
   return [
-    "For file storage, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:",
+    "For the old storage, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:",
     ...showPins({ ...input, helmRelease: undefined }, pins),
   ];
 }

@@ -1,4 +1,4 @@
-// Finds out how the server was set up while it ran on file storage. If the release's values can be read, Helm's history
+// Finds out how the server was set up while it ran on the old storage. If the release's values can be read, Helm's history
 // and the record of the pause show that. Otherwise step stop has kept a copy of the server's config, or the user supplies it.
 import type { ChartId } from "../../chart/defaults.ts";
 import { configMapName } from "../../chart/objects.ts";
@@ -30,7 +30,7 @@ export interface FormerServer {
   readonly defaults?: readonly string[];
 }
 
-/** Returns what is known about the server on file storage, the most reliable first. */
+/** Returns what is known about the server on the old storage, the most reliable first. */
 export async function formerServers(
   kube: KubeReader,
   name: ReleaseName,
@@ -44,7 +44,7 @@ export async function formerServers(
 /** Each revision has to be parsed, and Helm can be told to keep all of them. */
 const MOST_REVISIONS = 5;
 
-/** Returns the revisions of the release that could run on file storage, newest first. */
+/** Returns the revisions of the release that could run on the old storage, newest first. */
 async function recordedServers(
   kube: KubeReader,
   name: ReleaseName,

@@ -13,9 +13,9 @@ import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
 export interface LiveServer {
   readonly storage: string | undefined;
   readonly tag: string | undefined;
-  /** The Helm value for the server's config, if that selects file storage. */
+  /** The Helm value for the server's config, if that selects the old storage. */
   readonly fileConfig: string | undefined;
-  /** Says why that pod would not open the file storage, as a clause. */
+  /** Says why that pod would not open the old store, as a clause. */
   readonly fault: string | undefined;
 }
 

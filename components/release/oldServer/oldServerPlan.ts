@@ -1,6 +1,6 @@
 // The Helm values from before the migration may leave the server's config and image to the chart. A newer chart then
 // brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
-// which of the two have to be set explicitly so that the release starts the server on its file storage.
+// which of the two have to be set explicitly so that the release starts the server on its old store.
 import { defaultsToFileStorage, type ChartId } from "../../chart/defaults.ts";
 import { VALUES } from "../../chart/values.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
@@ -26,7 +26,7 @@ export interface OldServerPlan {
 }
 
 /**
- * Reads what the release needs for file storage. Its values may still select Raft.
+ * Reads what the release needs for the old storage. Its values may still select Raft.
  * @param forAnyChart true to rely on none of the chart's defaults
  */
 export async function planOldServer(
@@ -77,7 +77,7 @@ function describeChart(next: ChartId | "unchanged" | undefined): string {
   return next === "unchanged" ? "the chart from before" : clean(`chart ${next.name} ${next.version}`);
 }
 
-/** Returns true if this chart has already served the file storage with its own default for this value. */
+/** Returns true if this chart has already served the old store with its own default for this value. */
 function hasRunWithDefault(next: ChartId, former: readonly FormerServer[], value: keyof Pins): boolean {
   const isSame = ({ name, version }: ChartId): boolean =>
     name === next.name && isSameBuild(version, next.version);

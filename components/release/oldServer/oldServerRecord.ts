@@ -1,5 +1,5 @@
 // Helm's history may be pruned before a rollback. So the pause of a release whose values can be read records how the server
-// runs on file storage, in an annotation beside that of the original values.
+// runs on the old storage, in an annotation beside that of the original values.
 import { z } from "zod";
 import type { ChartId } from "../../chart/defaults.ts";
 import { VALUES } from "../../chart/values.ts";
@@ -22,7 +22,7 @@ const recordSchema = z.object({
 type OldServer = z.output<typeof recordSchema>;
 
 /**
- * Returns the annotation for the pause, or none unless the server is set up for file storage.
+ * Returns the annotation for the pause, or none unless the server is set up for the old storage.
  * @param chart the chart that has rendered the server
  */
 export async function oldServerRecord(

@@ -80,7 +80,7 @@ export function showPins(name: ReleaseName, pins: Pins): RemedyPart[] {
  */
 export function askToKeepPins(ctx: StepContext, pins: Pins, place: string): void {
   if (!hasPins(pins)) return;
-  const why = `the rollback has set ${namePins(pins)}, because the server may not start on its file storage with the chart's defaults`;
+  const why = `the rollback has set ${namePins(pins)}, because the server may not start on its old store with the chart's defaults`;
   ctx.log(`${why}. Add this to ${place}:`, showPins(ctx.input, pins));
 }
 

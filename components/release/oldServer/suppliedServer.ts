@@ -1,4 +1,4 @@
-// During a pause, Argo CD applies no new commit. If this program has no record of the server on file storage, the user
+// During a pause, Argo CD applies no new commit. If this program has no record of the server on the old storage, the user
 // therefore gives it the missing values through the pause Secret.
 import { VALUES } from "../../chart/values.ts";
 import { textAt } from "../../cluster/fields.ts";

@@ -1,4 +1,4 @@
-// Keeps a copy of the server config for file storage if this program cannot read the user's Helm values. With the copy, it
+// Keeps a copy of the server config for the old storage if this program cannot read the user's Helm values. With the copy, it
 // can let the old server survive a restart, and a rollback does not depend on the chart's default config.
 import { disowningPatch } from "../../cluster/fieldOwners.ts";
 import { at } from "../../cluster/fields.ts";
@@ -42,7 +42,7 @@ export async function keptFileConfig(
 export async function restoreFileConfig({ kube, input }: StepContext): Promise<void> {
   const secret = pauseSecretPath(input.namespace);
   const copy = await keptFileConfig(kube, input);
-  if (copy === undefined) throw new Error("no copy of the config for file storage was kept");
+  if (copy === undefined) throw new Error("no copy of the config for the old storage was kept");
   await kube.mergePatch(secret, { metadata: { annotations: { [RESTORED_ANNOTATION]: "true" } } });
   const path = configMapsPath(input.namespace, configMapName(input.release));
   // If this program stayed the field's manager, the next server-side apply of the user's tool would get a conflict.

@@ -67,7 +67,7 @@ export async function raftTarget(
 
 /**
  * Returns the text that the chart is expected to render from the result of `raftTarget`.
- * @param rendered what the chart has rendered for file storage, with its own additions and the results of templates
+ * @param rendered what the chart has rendered for the old storage, with its own additions and the results of templates
  */
 export async function expectedRendering(
   kube: KubeReader,

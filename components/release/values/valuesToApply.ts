@@ -116,7 +116,7 @@ function shownValues(values: object, wrapper: Wrapper | undefined): RemedyPart[]
 
 /**
  * Writes the values to `valuesFile`. The file always contains the values for Raft, too,
- * because a tool that read only a later change from it would return the server to file storage.
+ * because a tool that read only a later change from it would return the server to the old storage.
  */
 async function writtenValues(
   { kube, input }: StepContext,

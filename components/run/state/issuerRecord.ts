@@ -8,7 +8,7 @@ import type { MigrationState } from "./migrationState.ts";
 interface IssuerRecord {
   /** The issuers of the store that is about to be copied. An empty one has been removed since an earlier record. */
   issuers: Issuers;
-  /** The digest of the issuers' files in the file storage, from before they were read. It is empty without such files. */
+  /** The digest of the issuers' files in the old store, from before they were read. It is empty without such files. */
   files: string;
   /** True in a later entry, without the fields above, once the new store has these issuers. */
   hasArrived: boolean;
@@ -38,7 +38,7 @@ export function lastIssuerRecord(records: StepRecords, id: RecordId): Partial<Is
 
 /**
  * Returns the issuers that the cutover or a rollback has to write after its unseal, unless a run has seen that they have
- * arrived. A rollback to the old file storage has nothing to write, because that storage still has its issuers.
+ * arrived. A rollback to the old store has nothing to write, because that storage still has its issuers.
  */
 export function pendingIssuers({ entries }: Pick<MigrationState, "entries">): PendingIssuers | undefined {
   const swap = entries.findLast(isEntryOf("rollback-swap", "done", "found"));

@@ -132,13 +132,13 @@ function losesQuorum(entry: JournalEntry, before: () => readonly JournalEntry[])
 function showsAvailable(entry: JournalEntry): boolean {
   if (isEntryOf("rollback-inventory", "done")(entry)) return entry.observed.entries !== undefined;
   if (isEntryOf("rollback-one-voter")(entry)) return entry.observed.leader !== undefined;
-  // If the rollback could not copy the data back to file storage, it has restarted the server on Raft.
+  // If the rollback could not copy the data back to the old storage, it has restarted the server on Raft.
   if (isEntryOf("rollback-swap", "refused")(entry)) return entry.observed.restartedOnRaft === true;
   if (isEntryOf(UNSEAL_STEPS, "done", "found")(entry)) return entry.observed.note === undefined;
   return isEntryOf("rollback-trial", "act")(entry) || isEntryOf(NEEDS_SERVER, "done")(entry);
 }
 
-/** True if the entry can only have been written after the server had left the file storage. */
+/** True if the entry can only have been written after the server had left the old store. */
 function showsRaft(entry: JournalEntry): boolean {
   const needsRaft = isEntryOf(["rollback-inventory", "rollback-trial", "rollback-one-voter"])(entry);
   return isEntryOf("carry", "done", "found")(entry) || (needsRaft && showsAvailable(entry));

@@ -28,10 +28,10 @@ const BY_HAND = {
     raft: "unknown-stores",
   },
   "old-raft": { what: `the old Raft store, in ${FOLDER}/old-raft`, raft: "old-raft" },
-  "old-files": { what: "the old file storage, beside Raft's files" },
-  backup: { what: `the backup copy of the file storage, in ${FOLDER}/backup` },
-  "rolled-back-files": { what: `files of an earlier file storage, in ${FOLDER}/rolled-back` },
-  "changed-entries": { what: "entries of the old file storage that have changed since the cutover" },
+  "old-files": { what: "the old store, beside Raft's files" },
+  backup: { what: `the backup copy of the old store, in ${FOLDER}/backup` },
+  "rolled-back-files": { what: `files of an earlier store, in ${FOLDER}/rolled-back` },
+  "changed-entries": { what: "entries of the old store that have changed since the cutover" },
   "outside-entries": { what: "files that were migrated from outside OpenBao's own folders" },
   "damaged-entries": { what: "the damaged entries that you moved to the folders .damaged-*" },
 } as const satisfies Record<string, { readonly what: string; readonly raft?: string }>;
@@ -157,7 +157,7 @@ function fileStorage({ claim }: Volume, { stage }: MigrationConfig, hasLanded: b
   return {
     claim: claim.name,
     kind: "file-storage",
-    found: `The claim ${claim.name} keeps the old file storage.`,
+    found: `The claim ${claim.name} keeps the old store.`,
     fix: hasLanded
       ? "Once you trust the new cluster, delete that storage and its copies:"
       : `You can delete that storage and its copies after stage land: ${docsPath("migrating.md#remove-the-old-storage")}`,

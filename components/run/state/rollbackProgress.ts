@@ -123,7 +123,7 @@ export function otherModeRefusal({ entries }: MigrationState, mode: RollbackMode
   if (mode !== "one-node" || (swap === undefined && !asked)) return undefined;
   const begunMode = currentRollbackMode(entries) === "discard-writes" ? "discard-writes" : "keep-writes";
   return {
-    why: "a rollback to file storage is already too far along, so OpenBao can no longer stay on Raft",
+    why: "a rollback to the old storage is already too far along, so OpenBao can no longer stay on Raft",
     remedy: ["Finish that rollback:", rollback(begunMode)],
   };
 }

@@ -26,10 +26,10 @@ export interface Rollback {
    * manual rollback.
    */
   readonly writes: "kept" | "discarded" | "none";
-  /** How many entries were copied from Raft to file storage. */
+  /** How many entries were copied from Raft to the old storage. */
   readonly copiedBack?: number;
   /**
-   * Counts of what was written on Raft and is missing from the file storage. Absent if it was not counted.
+   * Counts of what was written on Raft and is missing from the old store. Absent if it was not counted.
    */
   readonly discarded?: Facts<"rollback-compare">["leftBehind"];
 }

@@ -35,7 +35,7 @@ import { readState, resultOf } from "../../run/state/readState.ts";
 const MAX_TEXT = 300_000;
 
 /**
- * The two encrypted entries of the file storage that an unseal decrypts, the size of the largest file in
+ * The two encrypted entries of the old store that an unseal decrypts, the size of the largest file in
  * bytes, and the digests of the mount tables and of the files with the issuers of identity tokens.
  */
 interface SealedStore {
@@ -49,7 +49,7 @@ interface SealedStore {
  * Reads the two entries that an unseal decrypts, still encrypted, from the volume of openbao-0. A Job returns
  * them in its termination message, which is deleted together with the Job. They never pass through a log, a
  * ConfigMap or a network port.
- * @throws Refused if the volume does not contain the file storage, or Error if the entries keep changing
+ * @throws Refused if the volume does not contain the old store, or Error if the entries keep changing
  * while they are read
  */
 export async function readSealedEntries(ctx: StepContext, node: string | undefined): Promise<SealedStore> {
@@ -82,7 +82,7 @@ async function readText(ctx: StepContext, node: string | undefined) {
   for (let total = 1, digest = ""; text.length < total;) {
     const result = await runJob(ctx, keyProofJob(ctx.input, text.length, node));
     throwUnlessSucceeded(result, {
-      22: ["no core/_keyring was found: the volume does not contain the file storage at its root", "I18"],
+      22: ["no core/_keyring was found: the volume does not contain the old store at its root", "I18"],
       24: [
         "the volume no longer has room for the Raft store. The server keeps running. Enlarge the volume, or remove files that are not OpenBao's",
         "F33",
@@ -126,7 +126,7 @@ function decodeEntries(text: string): SealedEntries {
 
 async function proofEntry(ctx: StepContext) {
   const { copiesEntries, keyProvedBy } = ctx.input.method;
-  // The key-proof entry applies to file storage only.
+  // The key-proof entry applies to the old storage only.
   if (copiesEntries) return newestProof(await readState(ctx));
   for (const step of keyProvedBy) {
     const done = await (step === "snapshot" ? recordedSnapshot(ctx) : resultOf(ctx, step));
@@ -159,7 +159,7 @@ export async function hasOtherKey(ctx: StepContext): Promise<boolean> {
 }
 
 /**
- * Tests the stored key on the file storage if key holders have unsealed until now, so that the journal has no
+ * Tests the stored key on the old store if key holders have unsealed until now, so that the journal has no
  * fingerprint to compare it with. Call this before a running server is stopped, or a follower is started.
  * @throws Refused if the key is wrong (F24)
  */
@@ -180,7 +180,7 @@ export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
         `${addRightKey(ctx.input)}.`,
         isRollbackStep(ctx.input.step)
           ? "If the store was rekeyed on Raft, this rollback needs the key shares from before the cutover."
-          : "If the store was rekeyed on Raft, your key may be right, but only the old file storage is available to test it. Do not put the old key back. Type the new shares by hand.",
+          : "If the store was rekeyed on Raft, your key may be right, but only the old store is available to test it. Do not put the old key back. Type the new shares by hand.",
         ...useKeyHolders(ctx.input),
       ],
     );

@@ -14,8 +14,8 @@ const ANNOTATION_PREFIX = "openbao-raft-migration/round.";
 const ADDITIONAL = "Additional unseal round";
 const ROLLBACK_TRIAL_STARTS = [
   "opens a copy of the Raft store",
-  "opens the copy on file storage for the first time",
-  "is restarted, to prove that the copy opens again on file storage",
+  "opens the copy on the old storage for the first time",
+  "is restarted, to prove that the copy opens again on the old storage",
 ];
 
 /** How often each test server has been unsealed. The pod of a test server does not outlive its step's process. */
@@ -92,7 +92,7 @@ function unnumberedHeading({ input: { step, replicas } }: StepContext, pod: stri
       ? `${ADDITIONAL}: ${restartPurpose(pod, replicas)}.`
       : `${ADDITIONAL}: ${pod} was restarted or sealed outside the planned rounds.`;
   if (step === "restore-issuer")
-    return `${ADDITIONAL}: a test server reads the issuer of identity tokens from a copy of the old file storage.`;
+    return `${ADDITIONAL}: a test server reads the issuer of identity tokens from a copy of the old store.`;
   if (start >= 3)
     return `${ADDITIONAL}: a test server opens another copy, to test the entries of plugins and of the LDAP engine, or to show whether the migration has caused a difference.`;
   return step === "snapshot-drill"
@@ -104,6 +104,6 @@ function rollbackPurpose(step: string, pod: string, start: number | undefined): 
   if (start !== undefined)
     return `a test server ${ROLLBACK_TRIAL_STARTS[start - 1] ?? "opens a copy of the store"}`;
   if (step === "rollback-unseal")
-    return `${pod} starts on file storage. OpenBao is unavailable until it is unsealed`;
+    return `${pod} starts on the old storage. OpenBao is unavailable until it is unsealed`;
   return `${pod} has started on Raft again`;
 }

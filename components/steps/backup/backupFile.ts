@@ -1,4 +1,4 @@
-// Step backup-file downloads the backup copy of the file storage to the machine that runs this program.
+// Step backup-file downloads the backup copy of the old store to the machine that runs this program.
 // Before: step file-copy has left a verified backup copy on the volume of openbao-0.
 // After: that copy, still encrypted, is in a file on this machine. Each entry in the file was compared with
 // the copy's manifest.

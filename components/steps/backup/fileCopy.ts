@@ -1,5 +1,5 @@
-// Step file-copy makes a backup copy of the file storage on the data volume.
-// Before: the file storage is on the volume of openbao-0. The server may be running.
+// Step file-copy makes a backup copy of the old store on the data volume.
+// Before: the old store is on the volume of openbao-0. The server may be running.
 // After: a verified copy is on the same volume. The journal has the digest of the copy's manifest, and its
 // counts and sizes. It also has the top-level names of the user's own files on the server's volumes.
 import type { V1StatefulSet } from "@kubernetes/client-node";
@@ -83,7 +83,7 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
         "F19",
       ],
       21: MIGRATION_LOCK,
-      22: ["no core/_keyring was found: the file storage is not at the root of the data volume", "I18"],
+      22: ["no core/_keyring was found: the old store is not at the root of the data volume", "I18"],
       23: ["the list of copied files lacks core/_keyring, so the copy is not complete", "F83"],
       24: [
         "the volume has too little room for the backup copy, the trial migration and the Raft store, or cannot be written to. The server keeps running",

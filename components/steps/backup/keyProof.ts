@@ -1,5 +1,5 @@
 // Steps key-proof and key-proof-cutover test the unseal key before the server is stopped.
-// Before: the file storage is on the volume of openbao-0. The server may be running, and is not touched.
+// Before: the old store is on the volume of openbao-0. The server may be running, and is not touched.
 // After: the journal records that the unseal key in the key Secret decrypts this store's keyring, and names
 // an immutable copy of that Secret. The keyring is decrypted in the memory of the step's process. With key
 // holders or auto-unseal, the journal records the unseal method instead, and the trial migration tests the
@@ -57,7 +57,7 @@ export const keyProof: Step<"key-proof", [], Facts<"key-proof">> = {
       return {
         state: "refuse",
         hazard: "H2",
-        why: `${ctx.input.release}-0 reports storage type "${current.status0?.storageType ?? "no answer"}", expected "file": the key can only be tested while the server runs on file storage`,
+        why: `${ctx.input.release}-0 reports storage type "${current.status0?.storageType ?? "no answer"}", expected "file": the key can only be tested while the server runs on the old storage`,
       };
     }
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };

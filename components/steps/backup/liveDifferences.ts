@@ -39,7 +39,7 @@ export async function differsFromLiveServer(
 }
 
 /**
- * Warns of items that the control lacks or has changed, although it stays on file storage. The live server may have
+ * Warns of items that the control lacks or has changed, although it stays on the old storage. The live server may have
  * such an item only in its memory, and any restart would then lose it. That is no refusal, because the isolation of a
  * test server can change an item, too.
  * @returns the ids of the first such items
@@ -61,7 +61,7 @@ export async function warnOfRestart(
   });
   if (found.length === 0) return undefined;
   ctx.log(
-    `Any restart of the server may change ${amount(found.length, "item")}, and the cutover includes a restart. A copy that was started on file storage differs from the running server (${describeDifferences(found)}).`,
+    `Any restart of the server may change ${amount(found.length, "item")}, and the cutover includes a restart. A copy that was started on the old storage differs from the running server (${describeDifferences(found)}).`,
     [
       "Save those items before the server stops, so that you can write them again.",
       ...(ctx.input.namesFile === undefined ? ASK_FOR_NAMES : []),

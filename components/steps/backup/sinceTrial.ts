@@ -50,7 +50,7 @@ async function newKv1Secrets(ctx: StepContext, { entries }: Inventory): Promise<
   return entries.filter(({ kind, id }) => kind === "kv1" && !tried.has(id)).map(({ name }) => name);
 }
 
-/** Opens the entries of a new copy on file storage, and reads there the secrets that may have changed since the trial. */
+/** Opens the entries of a new copy on the old storage, and reads there the secrets that may have changed since the trial. */
 async function examineControl(
   ctx: StepContext<ComparisonFields | "trial">,
 ): Promise<Facts<"trial"> | undefined> {

@@ -62,11 +62,11 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, T
   unreadable: number;
   /** How many mount tables had to be repaired. */
   repaired: number;
-  /** True if the migrated copy was compared with the same copy on file storage. */
+  /** True if the migrated copy was compared with the same copy on the old storage. */
   control: boolean;
-  /** The ids of the items in which that copy on file storage differs from the live server. */
+  /** The ids of the items in which that copy on the old storage differs from the live server. */
   changedByRestart: readonly string[];
-  /** When the Job began to copy the file storage, in seconds since 1970. */
+  /** When the Job began to copy the old store, in seconds since 1970. */
   frozenAt: number;
   onDisk: boolean;
   /** How many encryption keys the store's keyring had. It is only known if this program has the unseal key. */
@@ -247,7 +247,7 @@ export async function tryWhileStopped(ctx: StepContext<"trial">): Promise<Facts<
     const problem = tokenProblem(error);
     if (problem === undefined) throw error;
     throw new Refused(`the trial migration has to be repeated, which needs a token: ${problem}`, "F27", [
-      "The file storage is unchanged. A rollback makes OpenBao available again without a token:",
+      "The old store is unchanged. A rollback makes OpenBao available again without a token:",
       rollback("keep-writes"),
     ]);
   }
@@ -260,7 +260,7 @@ export async function tryWhileStopped(ctx: StepContext<"trial">): Promise<Facts<
 function refuseChanged(wrong: readonly Difference[]): void {
   if (wrong.length === 0) return;
   throw new Refused(
-    `the migration would change this store: after its second start on Raft, a copy of the store had ${amount(wrong.length, "item")} missing or different, unlike the same copy on file storage (${describeDifferences(wrong)}). ` +
+    `the migration would change this store: after its second start on Raft, a copy of the store had ${amount(wrong.length, "item")} missing or different, unlike the same copy on the old storage (${describeDifferences(wrong)}). ` +
       `The server keeps running, and nothing was migrated. ${HOW_TO_ACCEPT} you can do without, or will write again after the migration, go into inventory.accepted. ` +
       "If other items differ, this version of OpenBao cannot migrate this store safely: update OpenBao",
     "F23",

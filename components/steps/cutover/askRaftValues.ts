@@ -1,5 +1,5 @@
 // Step ask-raft-values asks the user to apply the Helm values for Raft, and waits for them.
-// Before: the delivery is external. OpenBao is available on file storage, and the
+// Before: the delivery is external. OpenBao is available on the old storage, and the
 // trial migration has passed.
 // After: that tool has applied the Helm values for Raft, as the preview showed them. The server is still
 // running, and reads the new config at its next start. Until the data is copied, a placeholder in place of

@@ -27,7 +27,7 @@ export async function askForRaftValues(ctx: StepContext<"valuesFile">): Promise<
   const { keepsStore } = ctx.input.method;
   const why = keepsStore
     ? "OpenBao is available."
-    : "OpenBao is available on file storage, and stays available until its data is migrated.";
+    : "OpenBao is available on the old storage, and stays available until its data is migrated.";
   await showValues(
     ctx,
     why,

@@ -1,7 +1,7 @@
-// Step carry sees the data copied from file storage to Raft (carry.sh), and records the result.
-// Before: the old server is gone, and the volume contains the file storage.
+// Step carry sees the data copied from the old storage to Raft (carry.sh), and records the result.
+// Before: the old server is gone, and the volume contains the old store.
 // After: the volume also contains a Raft store. Before any server has started on it, a list of the checksums
-// of all entries has shown that it equals the file storage. The copy normally runs in an init container of
+// of all entries has shown that it equals the old store. The copy normally runs in an init container of
 // openbao-0, and may have finished long before this step. Otherwise the step runs it in a Job. If the copy runs out
 // of memory, it runs once more and uses the node's disk.
 import { COPY_CONTAINER, copyStateOf, copyStatusOf } from "../../cluster/copyContainer.ts";

@@ -1,6 +1,6 @@
-// Step fence-file-storage makes sure that the fence file (core/_migration) blocks the old file storage.
+// Step fence-file-storage makes sure that the fence file (core/_migration) blocks the old store.
 // Before: openbao-0 runs on Raft.
-// After: no server can start on the old file storage, whichever Helm values are applied later. From here on,
+// After: no server can start on the old store, whichever Helm values are applied later. From here on,
 // only a rollback removes the fence file. Step carry or step set-aside has normally written it before the
 // first start on Raft. This step confirms that, and writes the file if an earlier version of this program did
 // the migration.
@@ -31,7 +31,7 @@ export const fenceFileStorage: Step<"fence-file-storage", [], Facts<"fence-file-
     return {
       state: "refuse",
       hazard: "F68",
-      why: `${ctx.input.release}-0 does not run on Raft, so its file storage may still have the current data. This step did not write the fence file, which blocks the file storage`,
+      why: `${ctx.input.release}-0 does not run on Raft, so its old store may still have the current data. This step did not write the fence file, which blocks the old store`,
       remedy: ["Find out why in the server's log:", kubectl(["logs", `${ctx.input.release}-0`])],
     };
   },

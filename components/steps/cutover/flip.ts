@@ -57,7 +57,7 @@ export const flip: Step<"flip", typeof READS> = {
           : "the release does not have the Helm values for Raft yet",
       };
     }
-    // A migration from file storage does not rely on the journal here: `act` reruns the Job that copies the
+    // A migration from the old storage does not rely on the journal here: `act` reruns the Job that copies the
     // data to Raft, and that Job inspects the volume.
     const { copiesEntries, readyBy } = ctx.input.method;
     if (!copiesEntries && !current.isMigrated && (await resultOf(ctx, readyBy)) === undefined) {
@@ -106,7 +106,7 @@ function hasCopiedInPod({ statefulSet: { spec } }: ServerState): boolean {
 }
 
 /**
- * Returns true if the copy on Raft has to be verified again. Either the file storage may have newer writes,
+ * Returns true if the copy on Raft has to be verified again. Either the old store may have newer writes,
  * or the journal has no record of the step that makes the copy (carry), so the copy may not exist (F5, F40).
  */
 async function needsNewVerification(ctx: StepContext, current: ServerState): Promise<boolean> {
@@ -117,7 +117,7 @@ async function needsNewVerification(ctx: StepContext, current: ServerState): Pro
 
 /**
  * Returns true if the Helm values for Raft are in effect, so that the StatefulSet only has to be scaled up. A
- * server that ran on Raft before the migration has always had these values. For a server on file storage,
+ * server that ran on Raft before the migration has always had these values. For a server on the old storage,
  * they were applied before the server was stopped.
  */
 async function onlyNeedsScaling(ctx: StepContext, { release, statefulSet }: ServerState): Promise<boolean> {

@@ -1,6 +1,6 @@
 // Repeats the copy to Raft if the old server has run again. Between the copy (step carry) and the first start
 // on Raft, somebody may start the old server by hand to end the outage. What clients write then is only in
-// the file storage, and would be missing on Raft (F68).
+// the old store, and would be missing on Raft (F68).
 import type { StepContext } from "../../run/step.ts";
 import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob.ts";
 import type { ServerState } from "../../server/serverState.ts";
@@ -8,7 +8,7 @@ import { stopServer } from "../../server/podControl.ts";
 import { resultOf } from "../../run/state/readState.ts";
 
 /**
- * Returns true if a server may have run on the file storage since step carry copied it to Raft. Call this
+ * Returns true if a server may have run on the old store since step carry copied it to Raft. Call this
  * before the first start on Raft.
  */
 export async function mayHaveServed(ctx: StepContext, current: ServerState): Promise<boolean> {
@@ -21,18 +21,18 @@ export async function mayHaveServed(ctx: StepContext, current: ServerState): Pro
 }
 
 /**
- * Stops openbao-0 and runs the Job again that copies the file storage to Raft. The Job keeps the Raft store
- * if it is still up to date, and otherwise rebuilds it from the file storage. The StatefulSet is left at 0
+ * Stops openbao-0 and runs the Job again that copies the old store to Raft. The Job keeps the Raft store
+ * if it is still up to date, and otherwise rebuilds it from the old store. The StatefulSet is left at 0
  * replicas.
- * @throws Refused if both the file storage and the Raft store were written to
+ * @throws Refused if both the old store and the Raft store were written to
  */
 export async function repeatMigrateJob(ctx: StepContext<"trial">): Promise<void> {
   ctx.log(
-    `${ctx.input.release}-0 may have served clients from the file storage after the data was copied to Raft. The program stops the server and copies the data again`,
+    `${ctx.input.release}-0 may have served clients from the old store after the data was copied to Raft. The program stops the server and copies the data again`,
   );
   await stopServer(ctx);
   const result = await runMigrateJob(ctx);
-  // A server has already run on the Raft store and the file storage is unchanged, so the Raft store has the
+  // A server has already run on the Raft store and the old store is unchanged, so the Raft store has the
   // newest data.
   if (result.exitCode === LIVE_COPY) return;
   assertCopied(result);

@@ -52,7 +52,7 @@ export const roll: Step<"roll", typeof READS> = {
     const uid = current.pod0?.metadata?.uid;
     if (uid === undefined) return;
     if (!isPodOutdated(current)) return endBackOff(ctx, `${ctx.input.release}-0`);
-    // The old pod runs on file storage, or does not answer. It may have accepted writes since the data was
+    // The old pod runs on the old storage, or does not answer. It may have accepted writes since the data was
     // copied to Raft, so the copy is repeated before the start on Raft.
     if (ctx.input.method.copiesEntries && current.status0?.storageType !== "raft") return start(ctx);
     await replacePod(ctx, `${ctx.input.release}-0`, uid);
@@ -97,7 +97,7 @@ async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerSta
 }
 
 /**
- * Starts the server on Raft. In a migration from file storage, the Job that copies the data runs first, and
+ * Starts the server on Raft. In a migration from the old storage, the Job that copies the data runs first, and
  * checks that the Raft store is complete and up to date.
  */
 async function start(ctx: StepContext<"trial">): Promise<void> {

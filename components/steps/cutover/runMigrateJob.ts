@@ -1,4 +1,4 @@
-// Builds and runs the Job of step carry, which copies the file storage to Raft, and turns its exit codes into refusals.
+// Builds and runs the Job of step carry, which copies the old store to Raft, and turns its exit codes into refusals.
 import { largestFile, maxEntryBytes } from "../../run/entrySize.ts";
 import {
   INACCESSIBLE_FOLDER,
@@ -28,7 +28,7 @@ import { resultOf, readState } from "../../run/state/readState.ts";
  */
 export const OTHER_TABLES = 27;
 /**
- * The Job's exit code if a server has already run on the Raft store, and the file storage is unchanged since
+ * The Job's exit code if a server has already run on the Raft store, and the old store is unchanged since
  * the copy.
  */
 export const LIVE_COPY = 26;
@@ -51,12 +51,12 @@ const CARRY_REFUSALS: JobRefusals = {
   22: ["no core/_keyring was found at the root of the volume", "I18"],
   23: MIGRATION_LOCK,
   24: [
-    "the Raft store does not fit on the volume. The incomplete copy was removed, and the file storage is unchanged",
+    "the Raft store does not fit on the volume. The incomplete copy was removed, and the old store is unchanged",
     "F33",
     ["Enlarge the volume, or remove files that are not OpenBao's.", ...OR_ROLL_BACK],
   ],
   25: [
-    "clients have written to both stores, the file storage and Raft, so each may have data that the other lacks. Compare both before you do anything else",
+    "clients have written to both stores, the old store and Raft, so each may have data that the other lacks. Compare both before you do anything else",
     "F68",
   ],
   [LIVE_COPY]: [
@@ -72,7 +72,7 @@ const CARRY_REFUSALS: JobRefusals = {
   28: [...INACCESSIBLE_FOLDER, OR_ROLL_BACK],
   29: MISSING_TOOL,
   32: [
-    "the copy on Raft differs from the file storage, so it was not used. The file storage is unchanged",
+    "the copy on Raft differs from the old store, so it was not used. The old store is unchanged",
     "F18",
     [
       "Make sure that nothing else writes to the volume and that its disk is healthy. The next run copies the data once more.",
@@ -80,7 +80,7 @@ const CARRY_REFUSALS: JobRefusals = {
     ],
   ],
   36: [
-    "somebody wrote to the file storage while it was copied to Raft, so the copy was removed",
+    "somebody wrote to the old store while it was copied to Raft, so the copy was removed",
     "F22",
     ["Stop whatever writes to the volume. The next run copies the data once more.", ...OR_ROLL_BACK],
   ],
@@ -111,8 +111,8 @@ To go back without the program, follow "By hand" in its ${docsPath("rollback.md"
 }
 
 /**
- * Runs the Job that copies the file storage to Raft. The Job keeps an existing Raft store that is complete
- * and up to date, and rebuilds it if the file storage has changed. The returned facts include the
+ * Runs the Job that copies the old store to Raft. The Job keeps an existing Raft store that is complete
+ * and up to date, and rebuilds it if the old store has changed. The returned facts include the
  * StatefulSet's generation from before the Job, so that a later step can detect whether the server was
  * started since.
  */
@@ -136,14 +136,14 @@ export async function runMigrateJob(ctx: StepContext<"trial">): Promise<JobResul
   return generation === undefined ? result : { ...result, facts: { ...result.facts, generation } };
 }
 
-/** Builds the Job that copies the file storage to Raft, from the results of the earlier steps. */
+/** Builds the Job that copies the old store to Raft, from the results of the earlier steps. */
 export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Promise<NodeJob> {
   const [migration, node] = await Promise.all([readState(ctx), nodeAtStop(ctx)]);
   const [copied, tried] = await Promise.all([resultOf(ctx, "file-copy"), resultOf(ctx, "trial-cutover")]);
   return carryJob(ctx.input, {
     files: migrateConfigs(ctx.input.release, maxEntryBytes(largestFile(migration))),
     // If the trial migration had to repair the mount tables, the Job copies the repaired tables instead of
-    // the tables in the file storage.
+    // the tables in the old store.
     env: Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {},
     memory: !onDisk && fitsMemory(copied?.observed) && tried?.observed.onDisk !== true,
     node,
@@ -151,13 +151,13 @@ export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Pro
 }
 
 /**
- * Checks the result of the Job that copies the file storage to Raft.
+ * Checks the result of the Job that copies the old store to Raft.
  * @throws Refused if the Job refused or verified no entry, and Error if it failed
  */
 export function assertCopied(result: JobResult): void {
   if (result.facts["why"] === "too large") {
     throw new Refused(
-      "a storage entry that was written just before the stop is too large for Raft (max_entry_size). The file storage is unchanged",
+      "a storage entry that was written just before the stop is too large for Raft (max_entry_size). The old store is unchanged",
       "I13",
       [
         "Roll back, and then begin again with stage backup, which sets the right size:",

@@ -41,14 +41,14 @@ export async function withdrawAfter(ctx: StepContext, error: Error): Promise<voi
           own("repair"),
         ]
       : [
-          `The server's config selects file storage, but other objects may have the values for Raft (${cause}).`,
+          `The server's config selects the old storage, but other objects may have the values for Raft (${cause}).`,
         ];
   });
   withRemedy(error, [...remedyOf(error), ...outcome]);
 }
 
 /**
- * Returns true if the paused release has values for Raft, while the old server's pod runs on file storage, or would do so
+ * Returns true if the paused release has values for Raft, while the old server's pod runs on the old storage, or would do so
  * with its old config. A server that these values are replacing gets back faster if the cutover continues.
  */
 export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
@@ -73,8 +73,8 @@ export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
 }
 
 /**
- * Gives the server its config for file storage back. The placeholder in place of vault.db (the guard) stays, because a
- * server on file storage ignores it.
+ * Gives the server its config for the old storage back. The placeholder in place of vault.db (the guard) stays, because a
+ * server on the old storage ignores it.
  * @returns what was done, and what the user has to do
  */
 export async function withdrawRaftValues(ctx: StepContext): Promise<RemedyPart[]> {
@@ -91,6 +91,6 @@ export async function withdrawRaftValues(ctx: StepContext): Promise<RemedyPart[]
   }
   await endBackOff(ctx, `${ctx.input.release}-0`);
   return delivery.userAppliesValues
-    ? ["The server's ConfigMap was set back to file storage.", REVERT_VALUES, ...(await askForPins(ctx))]
-    : ["The Helm values for Raft were taken back, and the server stays on file storage."];
+    ? ["The server's ConfigMap was set back to the old storage.", REVERT_VALUES, ...(await askForPins(ctx))]
+    : ["The Helm values for Raft were taken back, and the server stays on the old storage."];
 }

@@ -20,7 +20,7 @@ export async function recordOldIssuers(ctx: StepContext): Promise<void> {
 }
 
 /**
- * Records the issuers that the old file storage had when its server stopped. A test server has to read them.
+ * Records the issuers that the old store had when its server stopped. A test server has to read them.
  * @param files the present digest of the issuers' files
  */
 export async function recordFinalIssuers(

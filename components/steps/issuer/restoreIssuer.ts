@@ -2,7 +2,7 @@
 // file storage and Raft can keep.
 // Before: openbao-0 is available on the new store. The step that unsealed it has normally written the issuer already.
 // After: each namespace has the issuer that it had when the old store stopped, unless the user has accepted its loss. If the
-// issuer was written shortly before the stop of the cutover, a test server has read it from the old file storage.
+// issuer was written shortly before the stop of the cutover, a test server has read it from the old store.
 import { docsPath } from "../../config/commands.ts";
 import { shownId } from "../../openbao/inventory/compareInventory.ts";
 import { Digester } from "../../openbao/inventory/digester.ts";
@@ -57,7 +57,7 @@ export const restoreIssuer: Step<"restore-issuer", typeof READS, Result> = {
     if (input.step === "rollback-issuer")
       return hasCopiedBack(migration) || pendingIssuers(migration) !== undefined
         ? { state: "todo", observed: {} }
-        : { state: "done", observed: { note: "the old file storage has its issuer" } };
+        : { state: "done", observed: { note: "the old store has its issuer" } };
     // The users of that server may have chosen another issuer since, so the changelog leaves the decision to them.
     return migration.step("compare-cutover").isDone || isDone(migration.completed, "cutover")
       ? { state: "done", observed: { note: "an earlier release has done the cutover", isUnchecked: true } }
@@ -105,7 +105,7 @@ async function learnFinalIssuers(ctx: Context): Promise<boolean> {
   const ids = await unacceptedIds(ctx, [files]);
   if (ids.length === 0) return false;
   ctx.log(
-    "the issuer of identity tokens may have been changed just before the stop, so a test server reads it from the old file storage",
+    "the issuer of identity tokens may have been changed just before the stop, so a test server reads it from the old store",
   );
   try {
     await recordFinalIssuers(ctx, files, node);
@@ -113,7 +113,7 @@ async function learnFinalIssuers(ctx: Context): Promise<boolean> {
   } catch (error) {
     await ctx.lease.assertHeld();
     throw new Refused(
-      `OpenBao is available, but it is not known whether it has the right issuer of identity tokens, because a test server could not read the old file storage: ${(error as Error).message}`,
+      `OpenBao is available, but it is not known whether it has the right issuer of identity tokens, because a test server could not read the old store: ${(error as Error).message}`,
       "F120",
       [
         `The next run tries again. Or check the issuer yourself, as ${docsPath("concepts.md#the-issuer-of-identity-tokens")} describes, and then skip this test:`,

@@ -83,7 +83,7 @@ export async function writeIssuers(
 ): Promise<MissingIssuers | undefined> {
   const bao = ctx.bao(`${ctx.input.release}-0`);
   const migration = await readState(ctx);
-  // On Raft, any issuer that this program has not written is a user's write, which must not be lost. The file storage of a
+  // On Raft, any issuer that this program has not written is a user's write, which must not be lost. The old store of a
   // rollback begins with the issuers from before the cutover.
   const mayReplace = (namespace: string, present: string): boolean =>
     record === "rollback-issuer-record" ||

@@ -24,7 +24,7 @@ declare module "../../cluster/stepFacts.ts" {
         claim: string;
         removed: number;
         kept: number;
-        /** The number of entries that were removed from the file storages of earlier attempts. */
+        /** The number of entries that were removed from the old stores of earlier attempts. */
         earlier: number;
         /** The copies that are still on the volume. Release 1.4 and earlier did not record them. */
         left: readonly CopyKind[];
@@ -65,7 +65,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
     }
     const degraded = await whyClusterIsDegraded(ctx);
     if (degraded === undefined) return { state: "todo", observed: { claim } };
-    const why = `${degraded.why}. The old file storage is kept until all nodes are healthy`;
+    const why = `${degraded.why}. The old store is kept until all nodes are healthy`;
     return { state: "refuse", hazard: "F43", ...degraded, why };
   },
 
@@ -82,7 +82,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
     if (result.exitCode === 29) {
       const claim = await findDataClaim(ctx, `${ctx.input.release}-0`);
       if (isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), await readState(ctx))) {
-        ctx.log("the volume was replaced after the cutover, so there is no old file storage to remove");
+        ctx.log("the volume was replaced after the cutover, so there is no old store to remove");
         await removeOwnJob(ctx, JOB);
         return { removed: 0, kept: 0, left: [] };
       }
@@ -92,7 +92,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
         "files could not be removed: the volume is read-only, or its folders belong to a different user than the one that runs the server. Check its disk and the owner of its folders. Raft's files are unchanged",
         "F88",
       ],
-      28: ["the volume has no Raft store beside the file storage, so nothing was removed", "F88"],
+      28: ["the volume has no Raft store beside the old store, so nothing was removed", "F88"],
       29: ["the volume has no list of the files that were migrated, so nothing was removed", "F88"],
       27: MISSING_TOOL,
     });

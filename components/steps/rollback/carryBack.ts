@@ -1,5 +1,5 @@
 // Runs the Job of step rollback-swap for the rollback mode keep-writes. The Job copies the entries of the
-// Raft store into a new file storage.
+// Raft store into a new store.
 import { KubeError } from "../../cluster/kubeClient.ts";
 import {
   INACCESSIBLE_FOLDER,
@@ -33,13 +33,13 @@ const OTHER_TABLES = 26;
 const REFUSALS: JobRefusals = {
   20: ["somebody has started a server on the volume", "F22"],
   21: [
-    "an entry that was written to Raft just before the stop cannot be stored in file storage. The next run names the entry",
+    "an entry that was written to Raft just before the stop cannot be stored in the old storage. The next run names the entry",
     "F78",
   ],
   22: ["no core/_keyring was found at the root of the volume", "I18"],
   23: ["the storage migration could not copy Raft's entries into files", "F84"],
   24: [
-    "the new file storage does not fit on the volume. Enlarge it, or remove files that are not OpenBao's",
+    "the new store does not fit on the volume. Enlarge it, or remove files that are not OpenBao's",
     "F33",
   ],
   25: INACCESSIBLE_FOLDER,
@@ -48,22 +48,22 @@ const REFUSALS: JobRefusals = {
     "F22",
   ],
   27: [
-    "clients have written to both stores, the file storage and Raft, so each has data that the other lacks",
+    "clients have written to both stores, the old store and Raft, so each has data that the other lacks",
     "F68",
   ],
   29: MISSING_TOOL,
   [NOT_REPAIRED]: [
     NOT_REPAIRED_CAUSE,
     "F18",
-    "Once a server has been unsealed on the Raft store, this rollback builds a new file storage from it, and does not need the old one.",
+    "Once a server has been unsealed on the Raft store, this rollback builds a new store from it, and does not need the old one.",
   ],
 };
 
-/** A refusal after which the Raft files and the old file storage are both unchanged. */
+/** A refusal after which the Raft files and the old store are both unchanged. */
 export class NothingMoved extends Refused {}
 
 /**
- * Copies the entries of the Raft store into a new file storage, and moves the Raft files to another folder.
+ * Copies the entries of the Raft store into a new store, and moves the Raft files to another folder.
  * @param setAsideJob the Job that only moves the Raft files, from which the copying Job is derived
  * @throws NothingMoved if the Job refused before it changed either store
  */
@@ -98,7 +98,7 @@ export async function carryBack(
     throw error;
   }
   if (result.facts["kept"] === undefined)
-    ctx.log("no server was ever unsealed on the Raft store, so the old file storage has every write");
+    ctx.log("no server was ever unsealed on the Raft store, so the old store has every write");
   return result.facts;
 }
 
@@ -139,7 +139,7 @@ export async function restartOnRaft(ctx: StepContext, { why, hazard, remedy }: R
     new Refused(`${why}. Nothing was moved. ${state}`, hazard, [...partsOf(remedy), ...more]);
   if (!(await rendersRaft(ctx)))
     return refusal(
-      "The server is stopped, and was not restarted on Raft, because your deployment tool has already applied the Helm values for file storage",
+      "The server is stopped, and was not restarted on Raft, because your deployment tool has already applied the Helm values for the old storage",
     );
   await scale(ctx.kube, namespace, release, 1);
   try {

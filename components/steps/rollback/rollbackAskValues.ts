@@ -2,7 +2,7 @@
 // Before: the delivery is external, and has the Helm values for Raft. The server may be
 // running.
 // After: that tool has applied the Helm values from before the migration. A running server is not stopped.
-// The fence file makes every start on the old file storage fail until the Raft files are set aside. Argo CD's
+// The fence file makes every start on the old store fail until the Raft files are set aside. Argo CD's
 // automatic sync is paused.
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { isPaused } from "../../release/pause/pauseRecord.ts";
@@ -54,7 +54,7 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
     await untilValuesReverted(ctx);
     const { release, status0 } = await readServerState(ctx);
     await delivery.restoreValues(ctx, release);
-    // A server that still runs on file storage was never stopped, and no later step touches its volume. So
+    // A server that still runs on the old storage was never stopped, and no later step touches its volume. So
     // remove the guard here, which is the placeholder for vault.db that blocks a start on Raft.
     if (isSource(status0?.storageType)) await setGuard(ctx, "none", node);
     else await delivery.pauseAutoSync?.(ctx);
@@ -67,7 +67,7 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   },
 };
 
-/** If this program has set the ConfigMap back to file storage, only the pod template shows what the tool has applied. */
+/** If this program has set the ConfigMap back to the old storage, only the pod template shows what the tool has applied. */
 async function toolHasRaftValues(ctx: StepContext): Promise<boolean> {
   const { valuesSelectRaft, release, statefulSet } = await readServerState(ctx);
   return valuesSelectRaft || (wasFileConfigRestored(release) && hasNodeId(statefulSet.spec?.template));
@@ -101,7 +101,7 @@ async function askForOldStorage(ctx: StepContext): Promise<void> {
   if (fault === undefined) return;
   const { state } = await readAvailability(ctx);
   await releaseStatefulSetFields(ctx);
-  ctx.log(`${state} The server would not start on its file storage, because ${fault}.`, [
+  ctx.log(`${state} The server would not start on its old store, because ${fault}.`, [
     ...(await askForPins(ctx)),
     "Then apply the chart again.",
   ]);

@@ -66,11 +66,11 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       !isPaused(release) &&
       !isLeftResumed(release)
     ) {
-      if (!status0.sealed) return nothingDone("it serves from file storage, and nothing is paused");
+      if (!status0.sealed) return nothingDone("it serves from the old storage, and nothing is paused");
       // The store was already lost before the migration (migration method restore, from a snapshot file), so a
       // rollback cannot bring it back.
       if (!status0.initialized && !rollback.isUnderWay)
-        return nothingDone("its file storage is empty, as it was");
+        return nothingDone("its old store is empty, as it was");
     }
     if (valuesSelectRaft && !hasValuesRecord(release) && rollbackMode !== "one-node") {
       return {
@@ -78,7 +78,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
         hazard: "F96",
         why:
           oldStore.lastWrittenAt === undefined && !isSource(status0?.storageType)
-            ? "the release has no record of its old Helm values, and the journal has no record that the server was stopped. So stage land has completed the migration, and the file storage lacks everything written since. Set openbao-migration:rollback to false"
+            ? "the release has no record of its old Helm values, and the journal has no record that the server was stopped. So stage land has completed the migration, and the old store lacks everything written since. Set openbao-migration:rollback to false"
             : `the release has no record of its old Helm values. Restore those values by hand as ${docsPath("rollback.md")} describes, and leave the release paused`,
       };
     }

@@ -1,7 +1,7 @@
 // Step rollback-compare compares the content after a rollback with the stored inventories.
-// Before: openbao-0 is available on file storage.
+// Before: openbao-0 is available on the old storage.
 // After: the journal records how much of the inventory "cutover" was found, and how much of the content on
-// Raft is missing. Differences do not stop the rollback, because the file storage was verified against its
+// Raft is missing. Differences do not stop the rollback, because the old store was verified against its
 // manifest, and no better store exists. In the mode keep-writes, the content is compared with what the trial
 // of the rollback read from Raft, and the same differences stop the step as in the cutover. Without a valid
 // token, the step waits for one. If the writes were discarded, a rejected token skips the comparison instead.
@@ -66,7 +66,7 @@ export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"roll
     if (before === undefined) return notCompared(ctx, 'the inventory "cutover" is no longer stored');
     const now = await orWaitForToken(ctx, () =>
       takeInventoryFromPod(ctx, `${release}-0`, { before }).catch((error: unknown) => {
-        // The token is refused if it was created on Raft, because the old file storage does not contain it.
+        // The token is refused if it was created on Raft, because the old store does not contain it.
         if (error instanceof TokenRefused) return error.message;
         throw error;
       }),
@@ -101,8 +101,8 @@ export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"roll
 };
 
 /**
- * Counts the items whose writes on Raft are missing now. Clients have also used the file storage, both before the stop and
- * since the rollback, so an item counts only if Raft differs in it from both inventories of the file storage.
+ * Counts the items whose writes on Raft are missing now. Clients have also used the old store, both before the stop and
+ * since the rollback, so an item counts only if Raft differs in it from both inventories of the old store.
  */
 function countLeftBehind(
   before: Inventory,

@@ -31,7 +31,7 @@ export const rollbackInit: Step<"rollback-init"> = {
     const isFree = claim === undefined || claim.state === "not-made";
     if (hasOldKeys && isFree) return { state: "done", observed: { keyCopy: copy } };
     // While the new store may still be in use, its keys must stay in the key Secret, where its followers and
-    // its unseal hook read them. A server on file storage means that somebody has rolled back by hand.
+    // its unseal hook read them. A server on the old storage means that somebody has rolled back by hand.
     const { status0 } = await readServerState(ctx);
     if (!isSource(status0?.storageType) && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {

@@ -1,7 +1,7 @@
 // Step rollback-key tests the old unseal key before the rollback stops the server.
 // Before: the store that this migration initialised may be in use. The keys of the old store are in a copy of
 // the key Secret.
-// After: those keys are known to decrypt the keyring of the file storage. No earlier step has tested that,
+// After: those keys are known to decrypt the keyring of the old store. No earlier step has tested that,
 // and the rollback cannot be cancelled once the Raft files are set aside.
 import { NoKey, readUnsealKey, type UnsealKey } from "../../openbao/keys/keySecret.ts";
 import { proveKey } from "../../openbao/keys/proveKey.ts";
@@ -34,7 +34,7 @@ export const rollbackKey: Step<"rollback-key", [], Facts<"rollback-key">> = {
   async observe(ctx): Promise<Observation<"rollback-key">> {
     const current = await readServerState(ctx);
     if (await runsOnOldStore(ctx, current))
-      return { state: "done", observed: { note: "it runs on file storage" } };
+      return { state: "done", observed: { note: "it runs on the old storage" } };
     if ((await resultOf(ctx, "rollback-swap")) !== undefined)
       return { state: "done", observed: { note: "Raft's files are set aside already" } };
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
@@ -47,7 +47,7 @@ export const rollbackKey: Step<"rollback-key", [], Facts<"rollback-key">> = {
     const name = (await setAsideKeyBackup(ctx)) ?? keySecret.name;
     const proof = proveKey([(await readKeysFrom(ctx, name)).unsealKey], entries);
     if (!proof.proven)
-      throw missingKey(`the unseal key in Secret "${name}" does not unseal the file storage: ${proof.why}`);
+      throw missingKey(`the unseal key in Secret "${name}" does not unseal the old store: ${proof.why}`);
     return { keys: name, terms: proof.terms };
   },
 
@@ -68,8 +68,8 @@ async function readKeysFrom({ kube, input }: StepContext, name: string): Promise
 }
 
 function missingKey(why: string): Refused {
-  return new Refused(`there is no key for the old file storage: ${why}. Nothing was stopped`, "F24", [
-    `${SAVE_PRESENT_KEY} Then put the keys of the old file storage into that Secret. Or, to stay on Raft, cancel the rollback:`,
+  return new Refused(`there is no key for the old store: ${why}. Nothing was stopped`, "F24", [
+    `${SAVE_PRESENT_KEY} Then put the keys of the old store into that Secret. Or, to stay on Raft, cancel the rollback:`,
     setConfig({ rollback: "false" }),
   ]);
 }

@@ -60,7 +60,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
   async observe(ctx): Promise<Observation<"rollback-stop">> {
     const [current, pods] = await Promise.all([readServerState(ctx), remainingServerPods(ctx)]);
     if (await runsOnOldStore(ctx, current))
-      return { state: "done", observed: { note: "it runs on file storage" } };
+      return { state: "done", observed: { note: "it runs on the old storage" } };
     if (current.statefulSet.spec?.replicas === 0 && pods.length === 0) {
       return { state: "done", observed: { replicas: 0 } };
     }
@@ -77,7 +77,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
       return {
         state: "refuse",
         hazard: "F41",
-        why: `the node of ${pod0} is not ready, and the old file storage is on the volume of that pod. Nothing was stopped`,
+        why: `the node of ${pod0} is not ready, and the old store is on the volume of that pod. Nothing was stopped`,
         remedy: [
           `The rollback can continue when ${pod0} runs.`,
           ...lostNodeRemedy([pod0]),
@@ -88,7 +88,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     }
     const obstacle = current.status0?.sealed === false && (await deliveryOf(ctx.input).obstacle(ctx));
     if (obstacle) return { state: "refuse", hazard: "F54", ...obstacle };
-    // The old file storage can only be unsealed with the key that was tested before the migration, so the key
+    // The old store can only be unsealed with the key that was tested before the migration, so the key
     // Secret must still contain that key. The check does not apply to the other migration methods, where step
     // rollback-init restores the old key, or to the mode keep-writes, which copies Raft's keyring back with
     // the data.

@@ -1,7 +1,7 @@
-// Step rollback-swap makes the file storage the active store on the volume of openbao-0 again.
+// Step rollback-swap makes the old store the active store on the volume of openbao-0 again.
 // Before: no server pod exists, except possibly the pod of one follower whose node is lost.
-// After: only the file storage is at the root of the volume, verified to equal what step carry copied. The
-// Raft files are set aside on the same volume, and none is deleted. In the mode keep-writes, the file storage
+// After: only the old store is at the root of the volume, verified to equal what step carry copied. The
+// Raft files are set aside on the same volume, and none is deleted. In the mode keep-writes, the old store
 // is a new one with the entries from Raft, and the old one is set aside too.
 import { kubectl, rollback, setConfig } from "../../config/commands.ts";
 import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage.ts";
@@ -29,12 +29,12 @@ declare module "../../cluster/stepFacts.ts" {
       facts: RaftAside &
         Repair & {
           /**
-           * The number of empty entries in the file storage that could not be restored from a verified copy.
+           * The number of empty entries in the old store that could not be restored from a verified copy.
            */
           emptyEntries: number;
           keepsWrites: boolean;
           /**
-           * The number of entries that were copied back from Raft. Absent if the old file storage is used
+           * The number of entries that were copied back from Raft. Absent if the old store is used
            * again.
            */
           kept: number;
@@ -53,7 +53,7 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
   async observe(ctx): Promise<Observation<"rollback-swap">> {
     const [current, pods] = await Promise.all([readServerState(ctx), remainingServerPods(ctx)]);
     if (await runsOnOldStore(ctx, current))
-      return { state: "done", observed: { note: "it runs on file storage" } };
+      return { state: "done", observed: { note: "it runs on the old storage" } };
     if (pods.length > 0 || (current.statefulSet.spec?.replicas ?? 0) > 0) {
       return {
         state: "refuse",
@@ -121,7 +121,7 @@ async function swapDiscardingWrites(
 }
 
 /**
- * Copies the data from Raft into a new file storage. If the Job refuses without changing anything, the server
+ * Copies the data from Raft into a new store. If the Job refuses without changing anything, the server
  * is restarted on Raft, so that the outage does not last until somebody has found the cause.
  */
 async function swapKeepingWrites(
@@ -160,17 +160,17 @@ function refusalsOf({ input }: StepContext, { step, after }: MigrationState): Jo
   ];
   return {
     22: refusal(
-      "no core/_keyring was found at the root of the volume: there is no file storage to roll back to",
+      "no core/_keyring was found at the root of the volume: there is no old store to roll back to",
       "I18",
     ),
     24: refusal(...VOLUME_FULL),
     25: refusal(...INACCESSIBLE_FOLDER),
     27: refusal(
-      `clients have written to both stores, the file storage and Raft, so each has data that the other lacks. What was written to the file storage stays on the volume of ${release}-0`,
+      `clients have written to both stores, the old store and Raft, so each has data that the other lacks. What was written to the old store stays on the volume of ${release}-0`,
       "F68",
     ),
     28: refusal(
-      "before this migration the server ran on a Raft store, which is now in .openbao-raft-migration/old-raft. The file storage on the same volume is older than that store",
+      "before this migration the server ran on a Raft store, which is now in .openbao-raft-migration/old-raft. The old store on the same volume is older than that store",
       "F80",
     ),
     29: refusal(...MISSING_TOOL),
@@ -180,7 +180,7 @@ function refusalsOf({ input }: StepContext, { step, after }: MigrationState): Jo
       [
         "Start the servers on Raft again, and unseal them unless a hook does that:",
         start,
-        "Then use the rollback that keeps every write. It builds a new file storage from Raft:",
+        "Then use the rollback that keeps every write. It builds a new store from Raft:",
         rollback("keep-writes"),
       ],
     ],

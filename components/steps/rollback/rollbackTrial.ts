@@ -149,7 +149,7 @@ async function tryAndCompare(
   if (wrong.length > 0) {
     writeNames(ctx, () => differenceNames(onRaft, onFiles, allowed));
     throw new Refused(
-      `the rollback would change this store: after its second start on file storage, a copy of the store had ${amount(wrong.length, "item")} missing or different (${describeDifferences(wrong)}). ` +
+      `the rollback would change this store: after its second start on the old storage, a copy of the store had ${amount(wrong.length, "item")} missing or different (${describeDifferences(wrong)}). ` +
         `${HOW_TO_ACCEPT} you can do without go into inventory.accepted`,
       "F23",
     );

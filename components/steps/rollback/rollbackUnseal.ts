@@ -1,6 +1,6 @@
-// Step rollback-unseal unseals the server on file storage, which ends the outage of the rollback.
+// Step rollback-unseal unseals the server on the old storage, which ends the outage of the rollback.
 // Before: the old Helm values are applied, and the StatefulSet has one replica.
-// After: openbao-0 is unsealed on file storage, and has the same cluster id as before the migration. The
+// After: openbao-0 is unsealed on the old storage, and has the same cluster id as before the migration. The
 // Service routes to it.
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step.ts";
 import { ensureUnsealed } from "../../server/unseal/unseal.ts";
@@ -40,12 +40,12 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
       !status0.initialized &&
       !(await readState(ctx)).rollback.isUnderWay
     )
-      return { state: "done", observed: { note: "the file storage is empty, and no rollback has begun" } };
+      return { state: "done", observed: { note: "the old store is empty, and no rollback has begun" } };
     if (isMigrated) {
       return {
         state: "refuse",
         hazard: "I4",
-        why: `${ctx.input.release}-0 runs on Raft, expected file storage`,
+        why: `${ctx.input.release}-0 runs on Raft, expected the old storage`,
         remedy: runByHand("rollback-values"),
       };
     }
@@ -62,7 +62,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
       // Never initialise the server here. New keys would overwrite the key Secret, and the real store could
       // no longer be unsealed.
       throw new Refused(
-        `${pod}: storage "${status.storageType}", initialized ${status.initialized}; expected the file storage with its data. Do not initialise it. Scale the StatefulSet to 0 and check what the data volume contains`,
+        `${pod}: storage "${status.storageType}", initialized ${status.initialized}; expected the old store with its data. Do not initialise it. Scale the StatefulSet to 0 and check what the data volume contains`,
         "I2",
       );
     }

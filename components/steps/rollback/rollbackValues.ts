@@ -1,5 +1,5 @@
 // Step rollback-values restores the Helm values from before the migration, and starts the server.
-// Before: only the file storage is at the root of the volume. The release has a record of its old Helm values.
+// Before: only the old store is at the root of the volume. The release has a record of its old Helm values.
 // After: the release has its old values again, and the server's old config and image if the chart's defaults have
 // changed. They have been applied once, the release is paused again, and the StatefulSet has one replica.
 import { deliveryOf } from "../../release/deliveryOf.ts";
@@ -78,7 +78,7 @@ export const rollbackValues: Step<"rollback-values"> = {
     const { namespace, release: name } = ctx.input;
     const { status0, pod0 } = await readServerState(ctx);
     await convergeRelease(ctx, { storage: "source" });
-    // A server that still runs on file storage was never stopped, so step rollback-swap had nothing to do.
+    // A server that still runs on the old storage was never stopped, so step rollback-swap had nothing to do.
     // That step normally removes the guard (the placeholder for vault.db that blocks a start on Raft), so
     // remove it here.
     if (isSource(status0?.storageType)) await setGuard(ctx, "none", pod0?.spec?.nodeName);
@@ -94,7 +94,7 @@ export const rollbackValues: Step<"rollback-values"> = {
     const replicas = statefulSet.spec?.replicas ?? 0;
     if (valuesSelectRaft) throw new Error("the release still selects Raft");
     const { fault } = await readLiveServer(ctx.kube, ctx.input);
-    if (fault !== undefined) throw new Error(`the server would not start on its file storage: ${fault}`);
+    if (fault !== undefined) throw new Error(`the server would not start on its old store: ${fault}`);
     if (replicas !== 1) {
       throw new Refused(`the StatefulSet has ${replicas} replicas after the rollback, expected 1`, "I35", [
         "Scale the StatefulSet to one replica:",

@@ -6,7 +6,7 @@ import { resultOf } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 
 /**
- * Returns true if the server runs on file storage, or is starting and can only start on file storage. The
+ * Returns true if the server runs on the old storage, or is starting and can only start on the old storage. The
  * rollback does not stop such a server again.
  */
 export async function runsOnOldStore(ctx: StepContext, current: ServerState): Promise<boolean> {

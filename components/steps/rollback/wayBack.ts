@@ -1,4 +1,4 @@
-// Decides before the stop whether a rollback can start the server on its file storage. The preflight check and the steps
+// Decides before the stop whether a rollback can start the server on its old store. The preflight check and the steps
 // share this code.
 import { VALUES } from "../../chart/values.ts";
 import { nameOf } from "../../cluster/fields.ts";
@@ -48,7 +48,7 @@ export async function findWayBack(
   };
 }
 
-/** @throws Refused if the server would not start on its file storage after the stop (I12) */
+/** @throws Refused if the server would not start on its old store after the stop (I12) */
 export async function refuseUnlessWayBack(ctx: StepContext<"rollbackMode" | "wayBackWaived">): Promise<void> {
   const { kube, input } = ctx;
   const { release } = await readServerState(ctx);
@@ -93,7 +93,7 @@ function noDowngrade(pod: ServerPod): Obstacle {
     remedy: [
       "Do not downgrade the servers. To keep the writes, stay on Raft, and turn the rollback off:",
       setConfig({ rollback: "false" }),
-      "Or return to the file storage as it was at the cutover, WITHOUT any later writes:",
+      "Or return to the old store as it was at the cutover, WITHOUT any later writes:",
       rollback("discard-writes"),
     ],
   };
@@ -103,7 +103,7 @@ function raftConfigObstacle(name: ReleaseName, release: Release): Obstacle | und
   const config = standaloneConfig(effectiveValues(release));
   if (config === undefined || storageTypeIn(config) !== "raft") return undefined;
   return {
-    why: `the server would not start on its file storage, because ${VALUES.standaloneConfig} has storage "raft"`,
+    why: `the server would not start on its old store, because ${VALUES.standaloneConfig} has storage "raft"`,
     remedy: howToSet(name, release, { [VALUES.standaloneConfig]: undefined }),
   };
 }
@@ -119,7 +119,7 @@ function unknownValues(
   if (userAppliesValues || !hasPins(unknown)) return undefined;
   const lack = readsValues ? "Helm's history no longer shows" : "this program has no record of";
   return {
-    why: `${chart} may not start the server on its file storage, and ${lack} ${namePins(unknown)} from before the migration`,
+    why: `${chart} may not start the server on its old store, and ${lack} ${namePins(unknown)} from before the migration`,
     remedy: readsValues ? howToSet(name, release, unknown) : howToSupply(unknown),
   };
 }

@@ -128,13 +128,13 @@ async function imageOf(ctx: StepContext, pod: string): Promise<string> {
 
 /**
  * Returns the pod of the active Raft node.
- * @throws Refused if there is none, or if the server runs on file storage
+ * @throws Refused if there is none, or if the server runs on the old storage
  */
 async function raftLeader(ctx: StepContext, pods: readonly string[]): Promise<string> {
   const [only] = pods;
   if (only !== undefined && pods.length === 1 && isSource((await waitForSealStatus(ctx, only)).storageType)) {
-    throw new Refused(`${only} is on file storage, which has no snapshots`, "H2", [
-      "Stage backup can save the file storage into a file instead:",
+    throw new Refused(`${only} is on the old storage, which has no snapshots`, "H2", [
+      "Stage backup can save the old store into a file instead:",
       setConfig({ "backup.file": "openbao-backup.tar.gz" }),
     ]);
   }

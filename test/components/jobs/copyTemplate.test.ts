@@ -109,7 +109,7 @@ describe("the pod template with the init container that copies the data", () => 
   const cases: Record<string, { change?: (folder: string) => void; pod?: string; copies?: true }> = {
     "in openbao-0, if the scripts and the server config are the prepared ones": { copies: true },
     "in a follower's pod": { pod: "openbao-10" },
-    "if the server config is the old one, for file storage": {
+    "if the server config is the old one, for the old storage": {
       change: (folder) => writeFileSync(join(folder, "config"), "file"),
     },
     "once the scripts are deleted": { change: (folder) => rmSync(join(folder, "copyAtStart.sh")) },

@@ -66,7 +66,7 @@ describe("the notice that OpenBao is down", () => {
   });
 
   for (const [found, observed, notice] of [
-    ["running on file storage after a rollback by hand", { note: "it runs on file storage" }, []],
+    ["running on the old storage after a rollback by hand", { note: "it runs on the old storage" }, []],
     ["stopped by a failed cutover", { replicas: 0 }, [OUTAGE_BEGINS]],
   ] as const)
     it(`is ${notice.length === 0 ? "not logged" : "logged"} by a rollback that finds the server ${found}`, async () => {

@@ -103,7 +103,7 @@ export function manual(): void {
     kubectl("delete", "namespace", "secrets", "--ignore-not-found");
   }
 
-  before("a user's machine, and the release bao on file storage", async () => {
+  before("a user's machine, and the release bao on the old storage", async () => {
     const kubeconfig = parse(readFileSync(kubeconfigPath(), "utf8")) as { contexts: object[] };
     const contexts = [{ ...kubeconfig.contexts[0], name: "shop" }];
     mkdirSync(join(home, ".kube"));

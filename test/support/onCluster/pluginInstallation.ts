@@ -24,7 +24,7 @@ import { BESIDE_THE_REHEARSAL, fillWithKeySecret, removeProduction } from "./pro
 
 export const PLUGIN = "notes-plugin";
 export const MOUNT = "team-notes";
-export const NOTE = { text: "written on file storage" };
+export const NOTE = { text: "written on the old storage" };
 
 const RELEASE = PLATFORM_NAMES.helm;
 const POD = firstPod(PLATFORM_NAMES);

@@ -79,7 +79,7 @@ export const backupChecks: readonly Check[] = [
     examines: "OpenBao's namespaces: whether each is locked or sealed",
     judge: (state) => {
       const expected = "no locked or sealed OpenBao namespace";
-      // On file storage, check namespace-seals reports the namespaces that have a seal of their own.
+      // On the old storage, check namespace-seals reports the namespaces that have a seal of their own.
       const blockingStates = state.method.copiesEntries ? ["lock"] : ["lock", "sealed"];
       return judgeNamespaces(state, expected, ({ by }) => blockingStates.includes(by));
     },
@@ -107,7 +107,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) =>
       state.method.copiesEntries
         ? judgeNamespaces(state, "no OpenBao namespace with a seal of its own", ({ by }) => by !== "lock")
-        : notApplicable("the store is not on file storage"),
+        : notApplicable("the store is not on the old storage"),
     remedy:
       "Copy the content of that namespace into one without a seal, or export it. Then delete the namespace while it is unsealed, and create it again after the migration.",
   },
@@ -207,7 +207,7 @@ export const backupChecks: readonly Check[] = [
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       if (!state.method.copiesEntries)
-        return notApplicable("the outage is only estimated for a migration that copies file storage");
+        return notApplicable("the outage is only estimated for a migration that copies the old store");
       return judgeObserved(state.journal, expected, (entries) => {
         const store = measuredStore(recordsOf(entries));
         if (store === undefined) return notApplicable("stage backup has not counted the entries yet");

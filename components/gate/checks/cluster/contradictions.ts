@@ -61,7 +61,7 @@ function cutoverSettings(state: ClusterState, release: string): CutoverSettings 
 }
 
 /**
- * Returns true if only one of the two methods copies the file storage. If the cutover began with an empty Raft store,
+ * Returns true if only one of the two methods copies the old store. If the cutover began with an empty Raft store,
  * the check carry-unchanged decides instead which methods may follow.
  */
 function cannotFollow(used: MigrationMethod, configured: MigrationMethod): boolean {

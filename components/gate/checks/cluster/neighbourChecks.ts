@@ -26,7 +26,7 @@ export const neighbourChecks: readonly Check[] = [
       "the storage type of the namespace's other OpenBao releases, until the cutover stops the server",
     judge: (state) => {
       if (isPastOldServer(state)) return notApplicable("the cutover has stopped the old server");
-      const expected = "no other release on file storage in the namespace";
+      const expected = "no other release on the old storage in the namespace";
       const found = describeNeighbours(valueOr(state.neighbours, []));
       return found === undefined ? pass("no other release was found", expected) : fail(found, expected);
     },

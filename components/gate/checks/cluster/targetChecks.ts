@@ -110,7 +110,7 @@ export const targetChecks: readonly Check[] = [
         wrong.map(({ key }) => `the config key ${key} is ${config[key]}`).join(", and "),
         `${wrong.map(({ key, recorded }) => `${key} ${recorded}`).join(" and ")}, with which the cutover ran`,
         [
-          "Set the config back. It can change again after a rollback to file storage, or after stage land:",
+          "Set the config back. It can change again after a rollback to the old storage, or after stage land:",
           setConfig(Object.fromEntries(wrong.map(({ key, recorded }) => [key, recorded]))),
           ...unused.map(removeConfig),
         ],
@@ -123,7 +123,7 @@ export const targetChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["I1", "F68"],
-      loss: "Raft has lost its followers, and the first server starts on the old file storage, which is out of date, or blocked by the fence file that this program put there",
+      loss: "Raft has lost its followers, and the first server starts on the old store, which is out of date, or blocked by the fence file that this program put there",
     },
     severity: "block",
     waivable: false,

@@ -40,7 +40,7 @@ export const shareChecks: readonly Check[] = [
         if (keyFile.fault !== undefined) return fail(keyFile.fault, expected);
         const found = `${place} has ${amount(keyFile.count, "key share")}`;
         const seal = sealOf(state);
-        // A rollback to the old file storage needs that store's shares, whose number differs after a rekey.
+        // A rollback to the old store needs that store's shares, whose number differs after a rekey.
         if (seal?.initialized !== true || config.rollback === "discard-writes") return pass(found, expected);
         const problem = problemOfCount(keyFile, seal);
         return problem === undefined ? pass(found, expected) : fail(`${found}, but ${problem}`, expected);

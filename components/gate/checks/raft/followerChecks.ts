@@ -119,7 +119,7 @@ export const followerChecks: readonly Check[] = [
           [
             admitPeers(POD_RANGE),
             applyValues(config),
-            // The cutover restarts a server on file storage before any follower joins.
+            // The cutover restarts a server on the old storage before any follower joins.
             ...(isSource(server0(state)?.seal.storageType) ? [] : restartServer(config, state)),
             ...stayWithOneNode(),
           ],

@@ -30,7 +30,7 @@ import { keepRest, VALUES } from "../../../chart/values.ts";
 import { isServerExposed } from "../../derived/exposedServer.ts";
 
 /**
- * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem
+ * Checks what the chart and the server need on Raft but not on the old storage. Without these checks, a problem
  * would only appear after the old server has been stopped.
  */
 export const raftStartChecks: readonly Check[] = [

@@ -139,12 +139,12 @@ export const rollbackChecks: readonly Check[] = [
         const isOnOldStore = isSource(server0(state)?.seal.storageType);
         if (rollbackMode === "one-node" && (isOnOldStore || !state.method.keepsStore))
           return isOnOldStore
-            ? fail("the server runs on file storage", "a Raft cluster with a leader", [
+            ? fail("the server runs on the old storage", "a Raft cluster with a leader", [
                 "There is nothing to roll back. Turn the rollback off:",
                 setConfig({ rollback: "false" }),
               ])
             : fail("the Raft cluster has no leader", "a Raft cluster with a leader");
-        if (isOnOldStore) return notApplicable("the server runs on file storage");
+        if (isOnOldStore) return notApplicable("the server runs on the old storage");
         return firstHasEveryWrite(migrationIn(state))
           ? pass("no other voter", expected)
           : fail("the Raft cluster has no leader", expected);
@@ -219,7 +219,7 @@ export const rollbackChecks: readonly Check[] = [
       "the claim data-<release>-0, and whether the journal records a cleanup. The rollback's Job checks the files themselves",
     judge: (state, { release }) => {
       const name = `data-${release}-0`;
-      const expected = `claim ${name} is Bound and still contains the file storage`;
+      const expected = `claim ${name} is Bound and still contains the old store`;
       return judgeObserved(state.claims, expected, (claims) =>
         judgeObserved(state.journal, expected, () => {
           const claim = claims.find((one) => one.name === name);
@@ -239,17 +239,17 @@ export const rollbackChecks: readonly Check[] = [
           if (otherMethod !== undefined)
             return fail(
               "this rollback mode does not fit the migration method that was used",
-              "a migration from file storage",
+              "a migration from the old storage",
               `Set the config key carry to the value that the migration used, if you have changed it. Otherwise follow ${docsPath("data-paths.md#rolling-back")}. The old store is still complete on the volume of the first server, so do not delete that volume.`,
             );
           return migration.oldStore.isDeleted
-            ? fail("the optional cleanup has deleted the file storage", expected, STAY_ON_RAFT)
+            ? fail("the optional cleanup has deleted the old store", expected, STAY_ON_RAFT)
             : pass(`volume ${claim.volume}`, expected);
         }),
       );
     },
     remedy: ({ release }) => [
-      "The rollback needs the file storage on this PersistentVolumeClaim. This shows its state:",
+      "The rollback needs the old store on this PersistentVolumeClaim. This shows its state:",
       kubectl(["describe", "pvc", `data-${release}-0`]),
     ],
   },
@@ -271,7 +271,7 @@ export const rollbackChecks: readonly Check[] = [
         : pass("no sign of a newer claim", expected);
     },
     remedy: (config, now) => [
-      "The old file storage was lost with the earlier volume. The data on Raft is not affected, so stay on Raft, and turn the rollback off:",
+      "The old store was lost with the earlier volume. The data on Raft is not affected, so stay on Raft, and turn the rollback off:",
       setConfig({ rollback: "false" }),
       "Only if the new claim has all files of the earlier volume, confirm that instead:",
       waive("rollback-same-volume", "The new claim has all files of the earlier volume", config, now),
@@ -283,13 +283,13 @@ export const rollbackChecks: readonly Check[] = [
     rollbackModes: ["discard-writes"],
     hazard: {
       ids: ["F24", "F26"],
-      loss: "the Raft servers are stopped, and the stored key cannot unseal the file storage",
+      loss: "the Raft servers are stopped, and the stored key cannot unseal the old store",
     },
     severity: "block",
     waivable: false,
     examines: "whether the key Secret or the key file still contains the key that step key-proof tested",
     judge: (state, config) => {
-      const expected = "the unseal key that step key-proof tested on the file storage";
+      const expected = "the unseal key that step key-proof tested on the old store";
       if (!isDataMigrated(state)) return notApplicable("no server runs on Raft");
       if (!state.method.copiesEntries)
         return notApplicable("step rollback-key tests the old keys before the servers are stopped");
@@ -300,13 +300,13 @@ export const rollbackChecks: readonly Check[] = [
         return proof.sameKey
           ? pass(`tested at ${proof.provenAt}`, expected)
           : fail(
-              `the unseal key in the ${keyPlaceNoun(config)} is not the key that unseals the file storage`,
+              `the unseal key in the ${keyPlaceNoun(config)} is not the key that unseals the old store`,
               expected,
             );
       });
     },
     remedy: (config) =>
-      `Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the ${keyPlaceNoun(config)}. A rekey on Raft did not change the key of the file storage.`,
+      `Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the ${keyPlaceNoun(config)}. A rekey on Raft did not change the key of the old store.`,
   },
   {
     id: "rollback-shares",
@@ -314,12 +314,12 @@ export const rollbackChecks: readonly Check[] = [
     rollbackModes: ["discard-writes"],
     hazard: {
       ids: ["F24"],
-      loss: "the Raft servers are stopped, and the key holders' shares cannot unseal the file storage",
+      loss: "the Raft servers are stopped, and the key holders' shares cannot unseal the old store",
     },
     severity: "block",
     waivable: true,
     skippedInOutage: true,
-    examines: "whether key holders replace the stored key that was tested on the file storage",
+    examines: "whether key holders replace the stored key that was tested on the old store",
     judge: (state, config) => {
       const proof = newestProof(migrationIn(state))?.observed;
       if (config.unseal !== "people" || !state.method.copiesEntries || proof?.fingerprint === undefined)
@@ -327,12 +327,12 @@ export const rollbackChecks: readonly Check[] = [
       const serves = activePod(state.servers) !== undefined;
       if (!serves || !isDataMigrated(state)) return notApplicable("no server is active on Raft");
       return fail(
-        "a stored key was tested on the file storage, but the key holders' shares were not",
+        "a stored key was tested on the old store, but the key holders' shares were not",
         "the key shares from before the cutover",
       );
     },
     remedy: (config, now) => [
-      "The file storage needs the key shares from before the cutover, because a rekey on Raft did not change its key. If the key holders have those shares, confirm it:",
+      "The old store needs the key shares from before the cutover, because a rekey on Raft did not change its key. If the key holders have those shares, confirm it:",
       waive("rollback-shares", "The key holders have the shares from before the cutover", config, now),
       "Otherwise keep the writes, which also keeps the present key:",
       rollback("keep-writes"),
@@ -361,7 +361,7 @@ export const rollbackChecks: readonly Check[] = [
     id: "rollback-loss",
     stage: "rollback",
     rollbackModes: ["discard-writes"],
-    hazard: { ids: ["F81"], loss: "writes that were made on Raft are not in the file storage" },
+    hazard: { ids: ["F81"], loss: "writes that were made on Raft are not in the old store" },
     severity: "warn",
     waivable: true,
     examines: "when the old server was stopped according to the journal, and whether the data is on Raft",
@@ -404,13 +404,13 @@ function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
   const expected = "a server config for file storage, and an OpenBao before 2.7";
   const isOnOldStore = isSource(server0(state)?.seal.storageType);
   if (isOnOldStore && isSource(valueOr(state.renderedStorage, undefined) ?? FILE_STORAGE.type))
-    return notApplicable("the server runs on file storage");
+    return notApplicable("the server runs on the old storage");
   return judgeExisting(state.wayBack, "the release", expected, ({ chart, pinned, obstacle }) => {
     if (obstacle !== undefined) return fail(obstacle.why, expected, obstacle.remedy);
     const tag = valuesTag(state);
     if (tag !== undefined && versionNumbers(tag).length < 2)
       return unclear(`${VALUES.imageTag} ${tag} names no version`, expected);
-    if (pinned.length === 0) return pass(`the server starts on file storage with ${chart}`, expected);
+    if (pinned.length === 0) return pass(`the server starts on the old storage with ${chart}`, expected);
     const who = deliveryOf(config).userAppliesValues ? "asks you for" : "sets";
     return pass(`${chart} may have other defaults, so the rollback ${who} ${pinned.join(" and ")}`, expected);
   });
@@ -430,7 +430,7 @@ function judgeLostWrites(state: ClusterState) {
       return unclear("the journal does not say when the server was stopped", expected);
     const age = formatAge(lastWrittenAt, new Date(state.takenAt));
     return fail(
-      `the file storage was last current at ${age}, and everything written since then is lost`,
+      `the old store was last current at ${age}, and everything written since then is lost`,
       expected,
     );
   });

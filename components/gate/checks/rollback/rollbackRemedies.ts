@@ -14,10 +14,10 @@ import { FOLLOWER_STEPS } from "../../../cluster/stepIds.ts";
 import type { MigrationState } from "../../../run/state/migrationState.ts";
 
 const FINISH: Readonly<Record<RollbackMode, string>> = {
-  "keep-writes": "Finish the rollback. It returns to file storage and keeps every write:",
+  "keep-writes": "Finish the rollback. It returns to the old storage and keeps every write:",
   "one-node": "Finish the rollback. It returns to one node on Raft and keeps every write:",
   "discard-writes":
-    "Finish the rollback. It returns to the file storage as it was at the cutover, and Raft's files stay on the volumes:",
+    "Finish the rollback. It returns to the old store as it was at the cutover, and Raft's files stay on the volumes:",
 };
 
 /** Returns the instructions to finish the rollback in the mode in which it began. */

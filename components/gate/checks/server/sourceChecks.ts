@@ -213,7 +213,7 @@ export const sourceChecks: readonly Check[] = [
       const { method, release, journal } = state;
       if (!method.copiesEntries || !isDataMigrated(state) || !reaches(stage, "cutover"))
         return notApplicable(
-          "no migration from file storage has been completed, so the journal need not record one",
+          "no migration from the old storage has been completed, so the journal need not record one",
         );
       return judgeExisting(release, "the release", expected, ({ mode, pausedByUs }) =>
         judgeObserved(journal, expected, (entries) =>

@@ -94,7 +94,7 @@ export const volumeChecks: readonly Check[] = [
       "spec.shared of the ZFSVolume or LVMVolume behind data-<release>-0, or its StorageClass if that object cannot be read",
     judge: (state, { release }) => {
       if (!state.method.copiesEntries || isDataMigrated(state))
-        return notApplicable("no file storage is copied");
+        return notApplicable("no old store is copied");
       const claim = valueOr(state.claims, []).find(({ name }) => name === `data-${release}-0`);
       const volume = valueOr(state.volumes, []).find(({ name }) => name === claim?.volume)?.openEbs;
       if (volume === undefined) return notApplicable("no volume of OpenEBS ZFS or LVM was found");

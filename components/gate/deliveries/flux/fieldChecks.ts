@@ -75,7 +75,7 @@ export const fieldChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["F54"],
-      loss: "if the upgrade to Raft fails, Flux rolls it back and starts the old server on file storage",
+      loss: "if the upgrade to Raft fails, Flux rolls it back and starts the old server on the old storage",
     },
     severity: "block",
     waivable: true,

@@ -49,7 +49,7 @@ describe("the report of a migration", () => {
     for (const row of [
       "| backup | passed | 2026-11-24 08:02:00 | me |",
       "| cutover | 2026-11-24 08:05:00 | 2026-11-24 08:09:00 | 240 to 300 s |",
-      "6,184 storage entries are identical on Raft and in file storage; SHA-256 of their list: ab12",
+      "6,184 storage entries are identical on Raft and in the old storage; SHA-256 of their list: ab12",
       "| Secret | 2 |  |",
       "Your old values alone would take OpenBao down.",
       "| npm run unseal -- prod |",
@@ -205,7 +205,7 @@ describe("the report after a rollback", () => {
     const { verdict, isGood, markdown, tiles } = await reportAfter(...CUT_OVER, ...KEEP);
     assert.deepEqual([verdict, isGood], ["rolled back", true]);
     for (const row of [
-      "| keep-writes | 2026-11-24 08:11:00 | 2026-11-24 08:18:00 | me | OpenBao went back to file storage, and every write was kept. |",
+      "| keep-writes | 2026-11-24 08:11:00 | 2026-11-24 08:18:00 | me | OpenBao went back to the old storage, and every write was kept. |",
       "| rollback-compare | 2026-11-24 08:17:00 | Compared 7 items: 0 lost.",
       "2,034 storage entries copied from Raft",
       "| cutover | passed, then rolled back | 2026-11-24 08:10:00 |",

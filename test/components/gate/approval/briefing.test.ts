@@ -227,7 +227,7 @@ describe("the briefing that the command stage shows before it asks for approval"
     const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), {
       rollback: "discard-writes",
     });
-    assert.match(text, /runs on file storage, and is not stopped. Roll back the migration of$/);
+    assert.match(text, /runs on the old storage, and is not stopped. Roll back the migration of$/);
   });
 
   it("says that nothing is lost in the rollback modes keep-writes and one-node", async () => {

@@ -107,7 +107,7 @@ describe("the status command's warning about stale reads on standbys (F112)", ()
       {},
     ],
     ["the config key standbyReads is true", () => answeringReads(cluster("2.6.2")), { standbyReads: true }],
-    ["the server is on file storage", () => rendered(standaloneFixture()), { stage: "network" }],
+    ["the server is on the old storage", () => rendered(standaloneFixture()), { stage: "network" }],
   ] as const)
     it(`is absent if ${title}`, async () => {
       const { json, status } = await statusIn(fixture(), values);

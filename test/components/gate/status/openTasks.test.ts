@@ -171,7 +171,7 @@ describe("the tasks that are still to do after stage land", () => {
     const fixture = withJournal(finished(), UNTIL_LAND);
     assert.match(
       await screenOf(fixture),
-      /data-openbao-0 keeps the old file storage\. To delete it, see docs\/migrating\.md#remove-the-old-storage$/,
+      /data-openbao-0 keeps the old store\. To delete it, see docs\/migrating\.md#remove-the-old-storage$/,
     );
     const [task] = await readOpenTasks(configOf({}), fixture.access);
     assert.match(printed(task?.fix), /cleanup\.fileData data-openbao-0\s+npm run stage -- \S+ land/);

@@ -61,10 +61,10 @@ describe("the search for a HelmRelease post-renderer that would override the Raf
       /1 replica/,
     ],
     [
-      "a patch that sets a server config with file storage",
+      "a patch that sets a server config with the old storage",
       undefined,
       configMap("file"),
-      /with file storage, expected Raft/,
+      /with the old storage, expected Raft/,
     ],
     [
       "a patch that replaces the list of environment variables",

@@ -124,7 +124,7 @@ describe("the outages in a report", () => {
 
   it("do not include a stop that was refused or failed while the server kept running", () => {
     const rollback: Row[] = [
-      [30, "b", "rollback-stop", "found", { note: "it runs on file storage" }],
+      [30, "b", "rollback-stop", "found", { note: "it runs on the old storage" }],
       [40, "b", "rollback-unseal", "found"],
     ];
     for (const kind of ["refused", "failed"] as const)

@@ -228,7 +228,7 @@ describe("the first release of a namespace", () => {
     const fixture = withNeighbour(standaloneFixture(), "keeper");
     const { outcome, judgement } = await finding(fixture, "other-releases");
     assert.equal(outcome, "WARN");
-    assert.match(judgement.found, /also has keeper on file storage, and only one release/);
+    assert.match(judgement.found, /also has keeper on the old storage, and only one release/);
     assert.equal((await init(fixture)).neighbours, judgement.found);
     assert.equal(blocks((await fixture.gate()).report), false);
   });

@@ -48,7 +48,7 @@ describe("the removal of the old file storage (hazard F38)", () => {
     ["a follower has no vote", 0, { peers: [peer(0), peer(1), peer(2, { voter: false })] }],
     ["a follower does not answer", 2, { up: false }],
     ["a follower is sealed", 1, { seal: { ...fakeServer("raft", "").seal, sealed: true } }],
-    ["a follower runs on file storage", 1, { seal: fakeServer("file", "").seal }],
+    ["a follower runs on the old storage", 1, { seal: fakeServer("file", "").seal }],
   ] as const)
     it(`is refused while ${what} (hazard F43)`, async () => {
       const fixture = await healthy();
@@ -93,7 +93,7 @@ describe("the removal of the old file storage (hazard F38)", () => {
 
   for (const [exitCode, cause, says] of [
     [24, "files could not be removed", /files could not be removed.*\[F88\]/],
-    [28, "the volume has no Raft store", /no Raft store beside the file storage.*\[F88\]/],
+    [28, "the volume has no Raft store", /no Raft store beside the old store.*\[F88\]/],
     [29, "the list of the migrated files is missing", /no list of the files that were migrated.*\[F88\]/],
   ] as const)
     it(`is not recorded as done if its Job exits with ${exitCode} because ${cause}`, async () =>

@@ -48,7 +48,7 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
     await refuses(
       swap(fixture),
       "F78",
-      /cannot be stored in file storage.*openbao-0 serves from Raft again.*rollback -- prod --one-node/s,
+      /cannot be stored in the old storage.*openbao-0 serves from Raft again.*rollback -- prod --one-node/s,
     );
     assert.equal(
       otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node"),

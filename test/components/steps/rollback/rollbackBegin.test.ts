@@ -40,7 +40,7 @@ describe("a rollback without the record of the old values (hazard F67)", () => {
 
   it("does not advise starting the old file storage if the journal records no stop, because the migration has landed", async () => {
     const { message } = await refusesToAct(rollbackBegin, marked(), "F96");
-    assert.match(message, /has completed the migration, and the file storage lacks everything written since/);
+    assert.match(message, /has completed the migration, and the old store lacks everything written since/);
     assert.doesNotMatch(message, /by hand/);
   });
 

@@ -39,9 +39,9 @@ describe("the keys of the old file storage, in the rollback of a reseed (F24)", 
 
   for (const [title, copied, why] of [
     [
-      "are refused if they do not unseal the file storage",
+      "are refused if they do not unseal the old store",
       other.key,
-      /"openbao-unseal-before-reseed" does not unseal the file storage/,
+      /"openbao-unseal-before-reseed" does not unseal the old store/,
     ],
     [
       "are reported if their backup Secret is gone",

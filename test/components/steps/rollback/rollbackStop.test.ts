@@ -109,6 +109,6 @@ describe("step rollback-stop", () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     await fixture.provenKey("aa".repeat(32));
     const { message } = await refusesToAct(rollbackStop, fixture, "F24");
-    assert.match(message, /put the file storage's key in its place.*Nothing was stopped/);
+    assert.match(message, /put the old store's key in its place.*Nothing was stopped/);
   });
 });

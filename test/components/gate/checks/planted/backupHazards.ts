@@ -63,7 +63,7 @@ export const backupHazards: readonly PlantedHazard[] = [
   {
     check: "snapshot-jobs",
     title:
-      "a CronJob whose Raft snapshot command for a server on file storage is split between command and args (H2)",
+      "a CronJob whose Raft snapshot command for a server on the old storage is split between command and args (H2)",
     plant: ({ kube }) =>
       kube.put(`${BATCH}/cronjobs/snap`, {
         spec: {
@@ -78,14 +78,14 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "copy-fresh",
-    title: "a backup copy of the file storage that is a week old (F30)",
+    title: "a backup copy of the old store that is a week old (F30)",
     plant: (fixture) =>
       journalled(fixture, "file-copy", { entries: 5, bytes: 9 }, "2026-11-17T09:00:00.000Z"),
     found: /5 entries is 168 hours old/,
   },
   {
     check: "copy-fresh",
-    title: "a backup copy of the file storage that has no entries (F30)",
+    title: "a backup copy of the old store that has no entries (F30)",
     plant: (fixture) => journalled(fixture, "file-copy", { entries: 0, bytes: 0 }),
     found: /0 entries, 0 bytes/,
   },

@@ -39,7 +39,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
   },
   {
     check: "carry-fits-storage",
-    title: "that the migration method none is configured for a source on file storage (H2)",
+    title: "that the migration method none is configured for a source on the old storage (H2)",
     config: NONE,
     plant: () => undefined,
     found: /storage "file"/,

@@ -49,9 +49,9 @@ export const targetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "other-releases",
-    title: "a second release on file storage in the namespace (F5)",
+    title: "a second release on the old storage in the namespace (F5)",
     plant: (fixture) => withNeighbour(fixture, "keeper"),
-    found: /^this namespace also has keeper on file storage/,
+    found: /^this namespace also has keeper on the old storage/,
   },
   {
     check: "other-migration",
@@ -72,7 +72,7 @@ export const targetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "old-values-again",
-    title: "that the old values for file storage were applied again after stage land (I1)",
+    title: "that the old values for the old storage were applied again after stage land (I1)",
     fixture: raftFixture,
     plant: oldValuesAgain,
     found: /^somebody has applied values for storage "file" after the migration, and openbao-0 will not open/,

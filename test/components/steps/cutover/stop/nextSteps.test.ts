@@ -73,7 +73,7 @@ describe("the process of step stop, which also runs the following steps to keep 
       if (path === JOBS && begun.length > 0)
         podOfJob(fixture.kube, "openbao-raft-carry", { exitCode: 32, message: "{}" });
     });
-    await assert.rejects(run(), /differs from the file storage/);
+    await assert.rejects(run(), /differs from the old store/);
     assert.deepEqual(await ends(), ["stop done", "carry refused"]);
     assert.deepEqual([scaled(), begun], [[0], ["carry"]]);
   });

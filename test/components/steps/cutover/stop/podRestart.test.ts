@@ -131,9 +131,9 @@ describe("a cutover that copies the data in an init container during one restart
 
   for (const [failure, status, message] of [
     [
-      "differs from the file storage",
+      "differs from the old store",
       ended(32, { problem: "manifests-differ" }),
-      /differs from the file storage/,
+      /differs from the old store/,
     ],
     ["was killed again and needs more memory", ended(137, undefined, 1), /more memory/],
   ] as const)

@@ -141,7 +141,7 @@ describe("the gate of a rollback (hazard F67)", () => {
       return `${row.outcome} ${row.judgement.found}`;
     };
     const range = { spec: { chart: { spec: { version: "0.x" } } } };
-    assert.equal(await found(moved()), "PASS the server starts on file storage with chart openbao 0.29.2");
+    assert.equal(await found(moved()), "PASS the server starts on the old storage with chart openbao 0.29.2");
     assert.match(await found(moved().patch(RELEASE, range)), /^PASS .* the rollback sets server.image.tag$/);
     assert.match(await found(moved().patch(RELEASE, tagged("2.7.0"))), /^PASS .* sets server.image.tag$/);
     assert.match(
@@ -167,7 +167,7 @@ describe("the gate of a rollback (hazard F67)", () => {
   ][] = [
     [
       "rollback-shares",
-      "key holders whose shares were never tested on the file storage (F24)",
+      "key holders whose shares were never tested on the old store (F24)",
       /shares were not/,
       ({ kube }) =>
         kube.put(JOURNAL, journalOf(["key-proof", "done", ANOTHER_KEY], ...MOVED, ["unseal-0", "done"])),
@@ -194,8 +194,8 @@ describe("the gate of a rollback (hazard F67)", () => {
     ],
     [
       "rollback-key",
-      "a key in the Secret that is not the one that unseals the file storage (F24, F26)",
-      /is not the key that unseals the file storage/,
+      "a key in the Secret that is not the one that unseals the old store (F24, F26)",
+      /is not the key that unseals the old store/,
       ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["key-proof", "done", ANOTHER_KEY])),
     ],
     [
@@ -234,7 +234,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     [
       "rollback-file-data",
       "a file storage that cleanup has removed",
-      /cleanup has deleted the file storage/,
+      /cleanup has deleted the old store/,
       ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["cleanup-file-data", "act"])),
     ],
     [
