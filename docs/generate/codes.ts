@@ -59,8 +59,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Find out who created the store and whether clients wrote to it. Move `vault.db` and `raft/` to another folder only if you do not need their data.",
   ],
   F20: [
-    "The file storage contains empty, malformed, unreadable or half-written files, for example after a power failure.",
-    "Correct the owner of unreadable files. List damaged files with the command in the message, and restore them or move them out of the storage. Then run the stage again.",
+    "The old store contains empty, malformed, unreadable or half-written files, for example after a power failure.",
+    "Correct the owner of unreadable files. On file storage, list damaged files with the command in the message, and restore them or move them out of the storage. Never remove a file of PebbleDB. Then run the stage again.",
   ],
   F22: [
     "An OpenBao server or another pod is using a data volume, or may start to use it, while the program has to work on that volume alone.",
@@ -100,12 +100,12 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Create a backup that includes OpenBao's volume, and check that its phase is Completed.",
   ],
   F33: [
-    "The data volume has too few free bytes or inodes for a copy of the file storage or for the new store, or is not writable.",
+    "The data volume has too few free bytes or inodes for a copy of the old store or for the new store, or is not writable.",
     "Check that the server's user can write to the volume. Remove files that do not belong to OpenBao, or raise `spec.resources.requests.storage` in each server's data claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
   ],
   F34: [
     "The data volume of a Raft node is nearly full.",
-    "Do not delete the old file storage before stage land, because a rollback needs it. Raise `spec.resources.requests.storage` in each server's data claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
+    "Do not delete the old store before stage land, because a rollback needs it. Raise `spec.resources.requests.storage` in each server's data claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
   ],
   F35: [
     "An audit volume is full.",
@@ -120,7 +120,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "`kubectl describe pvc` shows the reason. Each server needs a volume of its own.",
   ],
   F38: [
-    "A volume would be deleted together with its PersistentVolumeClaim, or the volume with the old file storage is not available.",
+    "A volume would be deleted together with its PersistentVolumeClaim, or the volume with the old store is not available.",
     "Set the volume's reclaim policy to Retain. Do not delete PersistentVolumeClaims during the migration.",
   ],
   F39: [
@@ -184,7 +184,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Set that value to what the live StatefulSet has.",
   ],
   F56: [
-    "The Helm values already select Raft, but the data is still in file storage.",
+    "The Helm values already select Raft, but the data is still in the old store.",
     "Do not initialise the server. Restore the standalone values, and let stage cutover change them.",
   ],
   F57: [
@@ -228,7 +228,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Let the rollback finish, in the mode in which it began, before you migrate again: docs/rollback.md#if-a-rollback-is-interrupted.",
   ],
   F68: [
-    "The old file storage is or was in use again after the data had been copied to Raft, or the Helm values select it again, so the two stores may differ.",
+    "The old store is or was in use again after the data had been copied to Raft, or the Helm values select it again, so the two stores may differ.",
     "Do not unseal any server until you know which store has the latest writes: docs/emergency.md.",
   ],
   F69: [
@@ -261,15 +261,15 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F76: [
     "An OpenBao namespace is locked or has a seal of its own, so the program cannot read or migrate its content.",
-    "Unlock or unseal the namespace until stage verify is done. On file storage, a namespace with its own seal cannot be migrated: copy its content elsewhere and delete it first.",
+    "Unlock or unseal the namespace until stage verify is done. On file storage or PebbleDB, a namespace with its own seal cannot be migrated: copy its content elsewhere and delete it first.",
   ],
   F77: [
     "The temporary server that tests a copy of the store cannot use the real server's seal, or lacks a container that it needs. The real server is not affected.",
     "Read the server's error in the message. Make sure that the temporary pod has the seal's plugin and can reach the seal's key. `trial.containers` selects the containers of that pod.",
   ],
   F78: [
-    "Raft contains an entry whose name file storage cannot store, so a rollback that keeps all writes cannot copy it.",
-    "Store the entries that the message lists under other names, delete the old ones, and run the rollback again: docs/rollback.md#with-every-write.",
+    "The name of an entry cannot be a file name, so it cannot be copied from PebbleDB to Raft, or by a rollback that keeps all writes.",
+    "Store such entries under other names, delete the old ones, and run the same command again: docs/troubleshooting.md#a-name-cannot-be-a-file-name.",
   ],
   F79: [
     "Stage land has made the migration permanent, so a rollback is no longer possible.",
@@ -288,11 +288,11 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Set `jobImage` to an image that has the tool, such as quay.io/openbao/openbao in the server's version.",
   ],
   F83: [
-    "The backup copy of the file storage is incomplete, damaged or gone. The server was not changed.",
+    "The backup copy of the old store is incomplete, damaged or gone. The server was not changed.",
     "Run the stage again. If it fails in the same way, check the server's disk, and take a VolumeSnapshot as your backup: docs/backups.md.",
   ],
   F84: [
-    "During a rollback, `bao operator migrate` failed to copy the entries from Raft to file storage.",
+    "During a rollback, `bao operator migrate` failed to copy the entries from Raft to the old storage.",
     "Fix the cause, which the message or the Job's log in Pulumi's output shows, and run the rollback again: docs/rollback.md#if-a-rollback-is-interrupted.",
   ],
   F85: [
@@ -308,7 +308,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Move the file away, or set another path in the config. Then run the stage again.",
   ],
   F88: [
-    "The optional cleanup cannot delete the old file storage. The volume is not writable, or does not contain what the migration left there.",
+    "The optional cleanup cannot delete the old store. The volume is not writable, or does not contain what the migration left there.",
     "Check that the config names the right volume, and check the volume's disk and the owner of its folders. Raft's files were not changed.",
   ],
   F89: [
@@ -436,7 +436,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Store the entry under a name without that slash, or accept its loss: docs/troubleshooting.md#an-entry-does-not-open.",
   ],
   F120: [
-    "The issuer of identity tokens is not the one that the old server had, because no copy between file storage and Raft can keep that setting.",
+    "The issuer of identity tokens is not the one that the old server had, because no copy between the old store and Raft can keep that setting.",
     "Continue the run, or write the issuer with the command that `status` shows: docs/concepts.md#the-issuer-of-identity-tokens.",
   ],
   F121: [
@@ -448,7 +448,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Restore the old key from its copy `NAME-kept-...`.",
   ],
   H2: [
-    "The server is not running, unsealed, on the storage type that the step needs. For example, `raft snapshot save` cannot work on file storage, so a nightly Job that calls it has saved nothing.",
+    "The server is not running, unsealed, on the storage type that the step needs. For example, `raft snapshot save` cannot work on file storage or PebbleDB, so a nightly Job that calls it has saved nothing.",
     "Start and unseal the server, and set `carry` to a migration method that fits its storage: docs/data-paths.md.",
   ],
   H3: [
@@ -468,7 +468,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Find out which keys unseal the store, and put those keys in both places.",
   ],
   I1: [
-    "Another tool also applies the Helm release, and switches it back and forth between file storage and Raft.",
+    "Another tool also applies the Helm release, and switches it back and forth between the old store and Raft.",
     "Let only one tool apply the chart, and leave that tool paused until stage land. If it has already applied the old values, the `status` command says how to recover.",
   ],
   I2: [
@@ -561,7 +561,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I27: [
     "With self-initialisation and `retry_join`, each pod forms a cluster of its own.",
-    "Remove the `initialize` stanza or the init script before the migration.",
+    "Remove any init script before the migration. The program leaves `initialize` blocks out of the Raft config that it writes.",
   ],
   I28: [
     "The servers do not form one cluster with one leader and the expected voters. For example, they report two different cluster ids.",
