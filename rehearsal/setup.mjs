@@ -46,6 +46,6 @@ if (!isInstalled()) {
 }
 if (!isBuiltFromSources() && !succeeds(process.execPath, ["package/build/build.ts"])) {
   // Only a package needs the build. After a run with sudo, for example, a checkout's dist/ belongs to root.
-  if (process.env.npm_lifecycle_event === "prepare") process.exit(1);
+  if (process.env.npm_lifecycle_event === "prepare" && process.env.npm_command !== "ci") process.exit(1);
   console.error("dist/ could not be built, so the program runs from its sources, which is slower.");
 }

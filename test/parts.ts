@@ -54,12 +54,13 @@ export function staticChecks(files: "all" | "changed"): Part[] {
   }));
 }
 
-/** The contract tests that a source on Raft relies on. Some of them have further tests that need file storage. */
+/** The contract tests that a source on Raft or PebbleDB relies on. Some of them have further tests that need file storage. */
 const RAFT_CONTRACTS = [
   "documentedToken",
   "drill",
   "hardenShares",
   "irreplaceable",
+  "pebbleDb",
   "raftVotes",
   "rateLimit",
   "rawEndpoint",

@@ -58,7 +58,7 @@ export function withClusterConfig(
   if (agree(editedValues(git.values, edits), wanted, RAFT_CONFIG)) return edits;
   if (CONFIGS.some((path) => valueAt(git.edited.values, path))) throw differenceRefusal(git, differing);
   const others = edits.filter(({ path }) => !isDeepStrictEqual(path, RAFT_CONFIG));
-  const remedy = `Move the config in ${VALUES.standaloneConfig} into this file, whole and as it is written in Git, and merge that`;
+  const remedy = `Move the config in ${differing.join(".")} into this file, whole and as it is written in Git, and merge that`;
   return [...others, copyFromCluster(git, release, wanted, RAFT_CONFIG, remedy)];
 }
 

@@ -68,6 +68,7 @@ export interface EveryStep {
 
 /** The stage whose Helm values have to be merged, and the remote of the checkout, if there is one. */
 export type MergeRequest = { readonly stage: "land" | "harden"; readonly remote?: string };
+/** "file" stands for the old store, whatever its kind. */
 export type Storage = "file" | "raft";
 /** Maps the name of each server pod to its uid and restart count, so that a restart can be detected. */
 export type PodIdentities = Readonly<Record<string, string>>;
@@ -77,7 +78,7 @@ export type OnNode = { node: string };
 export type Generation = { generation: number };
 export type Values = { rendered: Storage; replicas: number; flipped: boolean };
 export type Inventory = { entries: number; clusterId: string; version: string };
-/** A digest of the files in which the old store keeps the issuers of identity tokens. It is empty if there are none. */
+/** Digests of the old store's writes of identity token issuers, separated by commas. It is empty if there are none. */
 export type IssuerFiles = { issuerFiles: string };
 export type Manifest = { entries: number; manifest: string };
 /** A file on the machine that ran the step. `file` is the path as the user gave it. */

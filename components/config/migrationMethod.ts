@@ -1,5 +1,6 @@
 import { METHOD_CONFIG_VALUES } from "./carryConfig.ts";
 import { SOURCE_KINDS } from "../sources/sourceKinds.ts";
+import { FILE_STORAGE } from "../sources/fileStorage/fileStorage.ts";
 
 /**
  * The names of the migration methods. `carry: restore` covers two of them: "restore" takes a snapshot from the
@@ -105,7 +106,7 @@ export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = 
   "restore-file": {
     ...RESTORE,
     name: "restore-file",
-    sources: [...SOURCE_TYPES, "raft"],
+    sources: [FILE_STORAGE.type, "raft"],
     fromSnapshotFile: true,
     neededToStop: ["snapshot"],
     comparedWith: "restored",
@@ -113,7 +114,7 @@ export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = 
   reseed: {
     ...EMPTY,
     name: "reseed",
-    sources: [...SOURCE_TYPES, "raft"],
+    sources: [FILE_STORAGE.type, "raft"],
     makesNewKeys: true,
     neededToStop: ["reseed-check"],
     movedBy: "init",

@@ -21,7 +21,7 @@ EXIT_MISSING_TOOL=27
 EXIT_NO_RAFT_STORE=28
 EXIT_NO_MANIFEST=29
 
-require_tools "$EXIT_MISSING_TOOL" cut find grep rm rmdir sed sha256sum sort sync tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp cut find grep mkdir mv rm rmdir sed sha256sum sort sync tr wc xargs
 # shellcheck source=removal.sh
 . /job/removal.sh
 

@@ -14,7 +14,7 @@ set -eu
 . /job/guardFiles.sh
 
 # The codes with which carry.sh reports an old store that was already damaged, missing or out of date.
-CODES_OF_UNSOUND_SOURCE=' 21 22 25 26 37 38 '
+CODES_OF_UNSOUND_SOURCE=' 21 22 25 26 37 38 43 45 '
 
 # A folder on the node's disk, which outlasts a restart of the container. While it has the file `unfinished`, the
 # container's command starts no server, even if this script has been removed (copyTemplate.ts).

@@ -14,7 +14,7 @@ EXIT_FOREIGN_RAFT_STORE=20
 EXIT_NO_KEYRING=22
 EXIT_MISSING_TOOL=29
 
-require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp cut date df mkdir mv rm sha256sum sort stat sync tr
+require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp cut date df grep mkdir mv rm sed sha256sum sort stat sync tr wc xargs
 # shellcheck source=guardFiles.sh
 . /job/guardFiles.sh
 

@@ -7,6 +7,7 @@ import { partsOf, type Remedy } from "../config/remedy.ts";
 import { Refused, type StepContext } from "../run/step.ts";
 import { podsPath } from "../cluster/paths.ts";
 import { podSelector } from "./start/podStart.ts";
+import { PEBBLEDB_REFUSALS } from "../sources/pebbleDb/refusals.ts";
 
 /** Delay before an interrupted pod log is read again. */
 const LOG_RETRY_MS = 1_000;
@@ -34,7 +35,7 @@ export type JobRefusals = Readonly<Record<number, readonly [text: string, hazard
  */
 export function throwUnlessSucceeded(result: JobResult, texts: JobRefusals): void {
   if (result.exitCode === 0) return;
-  const refusal = texts[result.exitCode];
+  const refusal = texts[result.exitCode] ?? PEBBLEDB_REFUSALS[result.exitCode];
   const facts = JSON.stringify(result.facts);
   if (wasKilled(result))
     throw new Refused(
@@ -92,6 +93,12 @@ export const MIGRATION_LOCK: JobRefusals[number] = [
   ],
 ];
 
+/** The refusal for a script that finds no keyring. */
+export const NO_STORE: [text: string, hazard: string] = [
+  "no initialised store was found on the data volume, in the folder that the server's config has named",
+  "I18",
+];
+
 /** The refusal for a script that reports that its image lacks a tool. */
 export const MISSING_TOOL: [text: string, hazard: string] = [
   "the Job's image lacks a tool that its script needs (the tool's name follows). Nothing was changed. Set openbao-migration:jobImage to an image that " +
@@ -99,7 +106,7 @@ export const MISSING_TOOL: [text: string, hazard: string] = [
   "F82",
 ];
 
-/** The refusal for a script that lacks the permission to enter a folder of the file storage. */
+/** The refusal for a script that lacks the permission to enter a folder of the old store. */
 export const INACCESSIBLE_FOLDER: [text: string, hazard: string] = [
   "the user that OpenBao runs as has no permission to enter a folder of the volume, because the folder belongs to another " +
     "user. Nothing was changed. Make OpenBao's user the owner of that folder",

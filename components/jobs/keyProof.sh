@@ -22,7 +22,7 @@ SLICE=3000
 # the keyring.
 exec > /dev/null
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cut df find grep head id mv sed sha256sum sort stat tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep head id ln mkdir mv rm sed sha256sum sort stat tail tr wc xargs
 
 # shellcheck source=migrate.sh
 . /job/migrate.sh

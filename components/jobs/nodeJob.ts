@@ -40,6 +40,8 @@ import { OUR_LABELS } from "../cluster/fieldOwners.ts";
 import { withRemedy } from "../config/remedy.ts";
 import { evenIfResumed } from "../access/underLease.ts";
 import { ownSecret } from "../cluster/ownSecret.ts";
+import type { SourceStore } from "../sources/sourceKind.ts";
+import { oldStoreOf } from "../run/state/readState.ts";
 
 const MOUNT = { name: "bao", mountPath: "/bao" };
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -55,7 +57,7 @@ export interface NodeJob {
   readonly name: string;
   /** The script that the Job runs: the name of a script (jobFiles.ts), or a key of `files`. */
   readonly script: string;
-  /** The old store, whose kind selects among the scripts below sources/. @default a file storage */
+  /** The old store, whose kind selects among the scripts below sources/. @default the store that the journal records */
   readonly source?: SourceStore | undefined;
   /**
    * Additional files for the script's folder, as file name -> text. They are stored in pod annotations, so
@@ -304,15 +306,16 @@ export async function startJob(ctx: StepContext, job: NodeJob): Promise<KubeObje
   const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
   await removeIfFinished(ctx, kube, job.name);
   const pendingSet = kube.get<V1StatefulSet>(`${statefulSetsPath(input.namespace)}/${input.release}`);
-  const [statefulSet, settings, server, earlier, earlierPods] = await Promise.all([
+  const [statefulSet, settings, server, earlier, earlierPods, source] = await Promise.all([
     pendingSet,
     withJobResources(kube, input, pendingSet),
     kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${input.release}-${job.ordinal ?? 0}`),
     kube.list(jobs, { fieldSelector: `metadata.name=${job.name}` }),
     unfinishedPods(kube, input.namespace, job.name),
+    job.source ?? oldStoreOf(ctx),
   ]);
   const serverNode = server?.metadata?.deletionTimestamp === undefined ? server?.spec?.nodeName : undefined;
-  const placed = { ...job, node: serverNode ?? job.node, besideServer: serverNode !== undefined };
+  const placed = { ...job, source, node: serverNode ?? job.node, besideServer: serverNode !== undefined };
   if (earlier.length > 0 || earlierPods.length > 0) await removeJob(kube, input.namespace, job.name);
   const created = await kube.create<V1Job & KubeObject>(
     jobs,

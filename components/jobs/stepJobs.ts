@@ -2,6 +2,8 @@ import { MEMORY_LIMIT_BYTES, type NodeJob, type ServerVolume } from "./nodeJob.t
 import type { UnsealMethod } from "../openbao/keys/unsealMethod.ts";
 import type { Facts } from "../run/step.ts";
 import type { StepInput } from "../run/stepInput.ts";
+import type { SourceStore } from "../sources/sourceKind.ts";
+import { sourceKind } from "../sources/sourceKinds.ts";
 
 type Timeouts = Pick<StepInput, "podTimeoutSeconds" | "copyTimeoutSeconds">;
 
@@ -13,6 +15,12 @@ interface ListedVolumes {
   readonly mountsAudit?: boolean;
   /** The files that audit devices write, each as VOLUME/PATH. */
   readonly logs?: readonly string[];
+  readonly source?: SourceStore;
+}
+
+/** A database is extracted into the work folder, which must not take memory from the running server. */
+function besideRunningServer(source: SourceStore | undefined): Partial<NodeJob> {
+  return { besideServer: true, source, ...(source?.kind.isDatabase === true && { memory: false }) };
 }
 
 /**
@@ -22,7 +30,7 @@ interface ListedVolumes {
 export function fileCopyJob(
   { copyTimeoutSeconds }: Timeouts,
   node?: string,
-  { mountsAudit = false, logs = [] }: ListedVolumes = {},
+  { mountsAudit = false, logs = [], source }: ListedVolumes = {},
 ): NodeJob {
   return {
     name: "openbao-raft-file-copy",
@@ -30,7 +38,7 @@ export function fileCopyJob(
     files: { logs: logs.map((log) => `${log}\n`).join("") },
     ...(mountsAudit && { volumes: ["data", "audit"], env: { AUDIT: "/openbao/audit" } }),
     graceSeconds: REMOVE_COPY_SECONDS,
-    besideServer: true,
+    ...besideRunningServer(source),
     timeoutSeconds: copyTimeoutSeconds,
     node,
   };
@@ -59,14 +67,15 @@ export function keyProofJob(
   { podTimeoutSeconds, copyTimeoutSeconds }: Timeouts,
   offset: number,
   node?: string,
+  source?: SourceStore,
 ): NodeJob {
   return {
     name: "openbao-raft-key-proof",
     script: "keyProof.sh",
     files: { offset: String(offset) },
     readOnly: true,
-    besideServer: true,
-    timeoutSeconds: offset === 0 ? copyTimeoutSeconds : podTimeoutSeconds,
+    ...besideRunningServer(source),
+    timeoutSeconds: offset === 0 || source?.kind.isDatabase === true ? copyTimeoutSeconds : podTimeoutSeconds,
     node,
   };
 }
@@ -75,10 +84,11 @@ export function keyProofJob(
  * Returns true if the work folder of the Job that copies the data to Raft fits into memory, judged by what
  * step file-copy counted. Measured with 20,000 entries: Raft's two files and the verification copy take three
  * times the data's bytes, and each entry takes another 7 KiB, because it is copied back into a file of its
- * own. So 250,000 small entries fit.
+ * own. So 250,000 small entries fit. A database is also extracted into such files, so only half as many fit.
  */
-export function fitsMemory({ entries, bytes }: Facts<"file-copy"> = {}): boolean {
-  const needed = 3 * Number(bytes) + 7 * 1024 * Number(entries);
+export function fitsMemory({ entries, bytes, source }: Facts<"file-copy"> = {}): boolean {
+  const copies = sourceKind(source?.type)?.isDatabase === true ? 2 : 1;
+  const needed = (2 + copies) * Number(bytes) + copies * 7 * 1024 * Number(entries);
   return Number(bytes) > 0 && Number(entries) > 0 && needed < MEMORY_LIMIT_BYTES;
 }
 
@@ -235,7 +245,7 @@ export function withLessMemory(job: NodeJob): NodeJob {
  */
 export function carryJob(
   { copyTimeoutSeconds }: Timeouts,
-  { env, files, ...rest }: Pick<NodeJob, "node" | "files" | "memory" | "env">,
+  { env, files, ...rest }: Pick<NodeJob, "node" | "files" | "memory" | "env" | "source">,
 ): NodeJob {
   return {
     name: "openbao-raft-carry",

@@ -1,8 +1,9 @@
 # shellcheck shell=sh
 # Writes a tar archive in an image that has no tar. No marker file is read or written.
 
-# Prints an uncompressed archive of the given files and folders in GNU's format, as BusyBox's tar does. The files must
-# be text, and no name may contain a line break. Step file-copy has checked both for the entries of a file storage.
+# Prints an uncompressed archive of the given files and folders in GNU's format, as BusyBox's tar does. No name may contain
+# a line break, and the files must be text, which step file-copy has checked for the entries of a file storage. The exception are the
+# files of PebbleDB, which are few enough to start a process for each.
 print_tar_archive() {
   find "$@" '(' -type d -o -type f ')' -exec stat -c '%A %a %u %g %s %Y %n' '{}' + | LC_ALL=C awk '
     function zeros(count) { return substr(ZEROS, 1, count) }
@@ -33,7 +34,9 @@ print_tar_archive() {
       }
       size = is_folder ? 0 : $5
       header(path, is_folder ? 5 : 0, size)
-      for (left = size; left > 0; left -= length(line) + 1) {
+      is_binary = (!is_folder && path ~ /^backup\/(MANIFEST-[0-9]+|[0-9]+[.](sst|log))$/)
+      if (is_binary) { fflush(); if (system("cat " path) != 0) exit 1 }
+      for (left = is_binary ? 0 : size; left > 0; left -= length(line) + 1) {
         if ((getline line < path) <= 0) exit 1
         printf "%s%s", line, (left > length(line) ? "\n" : "")
       }

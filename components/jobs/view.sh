@@ -8,10 +8,10 @@
 # count it (hazard F20).
 VIEW=$WORK/view
 
-# Creates a link in the folder $1 of $VIEW to each path on standard input. Each path ends with a zero byte.
-link_into_view() {
+# Creates a link in the folder $1 to each path on standard input. Each path ends with a zero byte.
+link_into() {
   # shellcheck disable=SC2016 # The inner shell expands its arguments.
-  xargs -0 -r /bin/sh -c 'exec ln -s "$@" "$0/"' "$VIEW/$1"
+  xargs -0 -r /bin/sh -c 'exec ln -s "$@" "$0/"' "$1"
 }
 
 print_with_zero_byte() { printf '%s\0' "$1"; }
@@ -19,7 +19,7 @@ print_with_zero_byte() { printf '%s\0' "$1"; }
 # Builds $VIEW, a folder of symbolic links to the file storage in folder $1, for `bao operator migrate` to
 # read. The folder is a copy that this program has made, which contains only entries.
 build_view() {
-  mkdir -p "$VIEW" && for_each_child "$1" print_with_zero_byte | link_into_view . && expand_link core
+  mkdir -p "$VIEW" && for_each_child "$1" print_with_zero_byte | link_into "$VIEW" && expand_link core
 }
 
 # Replaces the symbolic link at path $1 in $VIEW with a real folder that has a link for each child, so that
@@ -28,7 +28,7 @@ expand_link() {
   case $1 in */*) expand_link "${1%/*}" ;; esac
   [ -L "$VIEW/$1" ] || return 0
   to=$(readlink "$VIEW/$1")
-  rm "$VIEW/$1" && mkdir "$VIEW/$1" && for_each_child "$to" print_with_zero_byte | link_into_view "$1"
+  rm "$VIEW/$1" && mkdir "$VIEW/$1" && for_each_child "$to" print_with_zero_byte | link_into "$VIEW/$1"
 }
 
 # Removes the link at path $1 from $VIEW, so that `bao operator migrate` does not copy that path. The file

@@ -24,7 +24,8 @@ export function unfitKeys(keys: readonly string[]): UnfitKey[] {
 
 function nameProblem(key: string): string | undefined {
   const parts = key.split("/");
-  if (key.includes("..")) return "the entry's name has two dots in a row, which file storage refuses";
+  if (key.includes(".."))
+    return "the entry's name has two dots in a row, which OpenBao refuses in a file name";
   if (parts.some((part) => part === "" || part === "."))
     return "a segment of the entry's path is empty or a single dot, which a file path cannot preserve";
   if (/[\n\0]/.test(key))
@@ -37,11 +38,11 @@ function nameProblem(key: string): string | undefined {
 
 function collisionProblem(key: string, all: ReadonlySet<string>): string | undefined {
   if (key.endsWith(".temp") && all.has(key.slice(0, -".temp".length)))
-    return "two entries in one folder are named NAME and NAME.temp, and file storage overwrites NAME.temp whenever it writes NAME";
+    return "two entries in one folder are named NAME and NAME.temp, and writing the file of NAME overwrites that of NAME.temp";
   for (const { index, 1: name = "" } of key.matchAll(/(?<=^|\/)_([^/]+)(?=\/)/g)) {
     const siblings = [name, name.replace(/\.temp$/, "")].map((one) => key.slice(0, index) + one);
     if (siblings.some((one) => all.has(one)))
-      return "the entry's path has a folder _NAME next to another entry NAME, and file storage needs the name of that folder for the file of entry NAME";
+      return "the entry's path has a folder _NAME next to another entry NAME, and the file of entry NAME needs the name of that folder";
   }
   return undefined;
 }

@@ -70,5 +70,5 @@ function changeFiles(
     Object.entries(values).map(([path, value]) => `${path} to ${value}`),
   );
   // A wrapper chart nests OpenBao's values below a key that may be unknown here, so the advice points to the values for Raft.
-  return `If that passes, set${version} ${settings} beside the values for Raft, ${where}. Keep this change from servers on file storage.`;
+  return `If that passes, set${version} ${settings} beside the values for Raft, ${where}. Keep this change from servers that are not migrated.`;
 }

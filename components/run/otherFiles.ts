@@ -22,7 +22,7 @@ interface Names {
 export type OtherFiles = Partial<Record<"data" | "audit" | "entries", Names>>;
 
 const BEFORE_NAMES: Readonly<Record<OtherFile["kind"], string>> = {
-  copy: "a copy of the file storage, or of a part of it, in ",
+  copy: "another copy of OpenBao's files, or of a part of them, in ",
   mixed: "some files in ",
   other: "",
   entries: "",

@@ -25,7 +25,7 @@ export const OTHER_KEY =
 
 /**
  * Returns the reason why a migration on this migration method cannot be rolled back, or undefined if it can.
- * A rollback needs the old server's file storage, which the migration keeps on the volume.
+ * A rollback needs the old server's store, which the migration keeps on the volume.
  * @param source the server's storage type. It is used only as long as the old store has not been moved to
  * another folder.
  */
@@ -43,7 +43,7 @@ export function methodRefusal(
  * The message of `methodRefusal`. It is true for every kind of source, and makes clear that the old store still
  * exists.
  */
-const OTHER_METHOD = `a rollback works only for a migration from the old storage, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: file storage is at the volume's root, and a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place). Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
+const OTHER_METHOD = `a rollback works only for a migration from a storage other than Raft, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place), and any other store is where it was. Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
 
 /**
  * The advice for a server that runs on Raft, although neither a suspended release nor the journal shows that

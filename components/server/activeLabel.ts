@@ -9,7 +9,6 @@ import type { StepContext } from "../run/step.ts";
 import { readServerState, type ServerState } from "./serverState.ts";
 import { kubectl } from "../config/commands.ts";
 import { ACTIVE_LABEL, activeService } from "../chart/objects.ts";
-import { isSource } from "../sources/sourceKinds.ts";
 
 /**
  * Returns the patch that sets the active label on the first server pod, or removes the label if `value` is
@@ -30,7 +29,7 @@ export function activeLabelWrite(release: string, value: "true" | null = "true")
 export async function labelActive(ctx: StepContext, state: ServerState, active: boolean): Promise<void> {
   const isLabelled = state.pod0?.metadata?.labels?.[ACTIVE_LABEL] === "true";
   const isSoleNode = ctx.input.method.keepsStore && state.status0?.sealed === false;
-  const mayChange = isSource(state.status0?.storageType) || (isSoleNode && active);
+  const mayChange = state.isOnOldStore || (isSoleNode && active);
   if (!mayChange || isLabelled === active) return;
   const { namespace, release } = ctx.input;
   const { patch } = activeLabelWrite(release, active ? "true" : null);

@@ -22,14 +22,12 @@ import { removeHolderPod } from "./volumeHolder.ts";
 import { CONFIG_KEY } from "../chart/objects.ts";
 import { VALUES } from "../chart/values.ts";
 import { ownSecret } from "../cluster/ownSecret.ts";
-import { isSource } from "../sources/sourceKinds.ts";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 
 /** Returns true from the deletion of the old server's pod until step flip has restored the pod template. */
-export function isRestartingWithCopy({ statefulSet: { spec }, pod0, status0 }: ServerState): boolean {
-  if (!hasCopyContainer(spec?.template) || spec?.replicas === 0 || isSource(status0?.storageType))
-    return false;
+export function isRestartingWithCopy({ statefulSet: { spec }, pod0, isOnOldStore }: ServerState): boolean {
+  if (!hasCopyContainer(spec?.template) || spec?.replicas === 0 || isOnOldStore) return false;
   return pod0 === undefined || pod0.metadata?.deletionTimestamp !== undefined || hasCopyContainer(pod0);
 }
 

@@ -13,6 +13,7 @@ import { readPodWarnings, redactLine, type PodWarnings } from "../jobs/start/pod
 import { failedSetupIn, SETUP_LOG_LINES, SETUP_LOG_SECONDS, type FailedSetup } from "./failedSetup.ts";
 import { logShowsStuckFollower } from "./stuckFollowerLog.ts";
 import { VALUES } from "../chart/values.ts";
+import { PEBBLEDB_FENCE } from "../sources/pebbleDb/pebbleDb.ts";
 
 /** The remedy for a postStart hook that waits until the server is unsealed. */
 export const END_THE_HOOK = `A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Correct ${VALUES.postStart}, or the script that it runs, so that the hook ends with "exit 0" after a few attempts, even if the server is still sealed.`;
@@ -60,8 +61,8 @@ export interface PodTrouble extends PodWarnings {
     /** True if the server's service registration gets no answer from the Kubernetes API server. */
     readonly waitsForApiServer: boolean;
     /**
-     * True if the server is blocked by the fence file, which this program puts into the old file storage so
-     * that no server starts on it. A blocked server neither exits nor opens a port.
+     * True if the server is blocked by the fence file, which this program puts into the old store so that no server starts
+     * on it. A blocked server opens no port. It waits on file storage, and exits on PebbleDB.
      */
     readonly showsFence: boolean;
     /** True if the server has exited because it is OpenBao 2.7 or later, and its config selects file storage. */
@@ -138,7 +139,7 @@ function summariseLog(log: string): NonNullable<PodTrouble["log"]> {
     showsStuckFollower: logShowsStuckFollower(log),
     waitsForApiServer:
       log.lastIndexOf(CONFIGURED) > log.lastIndexOf(STARTED) || last.some((line) => NO_API_SERVER.test(line)),
-    showsFence: last.some((line) => line.includes(FENCE_TEXT)),
+    showsFence: last.some((line) => line.includes(FENCE_TEXT) || line.includes(PEBBLEDB_FENCE)),
     lacksFileStorage: last.some((line) => /unknown storage type file\b/i.test(line)),
     lacksPebbleDb: last.some((line) => /unknown storage type pebbledb\b/i.test(line)),
     failedSetup: failedSetupIn(log),

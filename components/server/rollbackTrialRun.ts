@@ -21,6 +21,8 @@ import { createStartHandler } from "./trialRun.ts";
 import { readUnsealMethod } from "./unseal/unseal.ts";
 import { windowFor } from "../openbao/inventory/readWindow.ts";
 import { headlessService } from "../chart/objects.ts";
+import type { SourceKind } from "../sources/sourceKind.ts";
+import { oldStoreOf } from "../run/state/readState.ts";
 
 /**
  * The max_entry_size of the temporary Raft store on which the rollback is tried. It is very large, because
@@ -53,15 +55,16 @@ export interface RollbackTrialResult {
 }
 
 /**
- * Tests the rollback from Raft to the old storage on a copy of the data, without changing the real store. The
- * Job leaves the mount tables, converted to the format of file storage, on the volume for the real rollback.
+ * Tests the rollback from Raft to the old storage on a copy of the data, without changing the real store. For
+ * file storage, the Job leaves the mount tables in its format on the volume for the real rollback.
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */
 export async function runRollbackTrial(
   ctx: StepContext<"trial">,
   options: RollbackTrialOptions,
 ): Promise<RollbackTrialResult> {
-  const copy = await planCopy(ctx, options);
+  const { kind } = await oldStoreOf(ctx);
+  const copy = await planCopy(ctx, options, kind);
   const hmacKey = await inventoryKey(ctx.kube, ctx.input.namespace);
   const { facts, found } = await runTestServer(ctx, copy, async (running) => {
     if (options.leader !== undefined) await streamSnapshotToCopy(ctx, options.leader, running);
@@ -71,7 +74,7 @@ export async function runRollbackTrial(
     const window = await windowFor(ctx.kube, ctx.input.namespace, running.pod);
     const onRaft = await during(1, async (bao, token) => {
       const read = withoutSelfMade(await takeInventory(bao, token, { hmacKey, window }));
-      await joinMountTables(bao, token);
+      if (!kind.isDatabase) await joinMountTables(bao, token);
       return read;
     });
     await during(2, () => Promise.resolve());
@@ -88,6 +91,7 @@ export async function runRollbackTrial(
 async function planCopy(
   ctx: StepContext<"trial">,
   { leader, node, quiet, size }: RollbackTrialOptions,
+  kind: SourceKind,
 ): Promise<TestServerRun> {
   const { release } = ctx.input;
   const { source, trial, ...pod } = await planTestServerPod(ctx, await readUnsealMethod(ctx));
@@ -100,7 +104,7 @@ async function planCopy(
   const fileConfig = trialConfig(source, {
     ...server,
     path: "/scratch/file",
-    isOnFiles: true,
+    oldStorage: kind.type,
     rawStorage: false,
   });
   const job = trialBackJob(ctx.input, {

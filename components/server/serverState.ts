@@ -12,7 +12,7 @@ import type { RemedyPart } from "../config/remedy.ts";
 import { findPod, isScheduled, readStatefulSet, type ServerPod } from "./serverPods.ts";
 import { isMigrated } from "../run/state/deriveState.ts";
 import { readState } from "../run/state/readState.ts";
-import { recordsOf } from "../cluster/stepRecords.ts";
+import { isOldStorage } from "../run/state/migrationState.ts";
 
 /** How long a busy server may fail to respond before it is treated as down. */
 export const BUSY_SECONDS = 60;
@@ -29,6 +29,8 @@ export interface ServerState {
    * longer run.
    */
   readonly isMigrated: boolean;
+  /** True if openbao-0 answers, and has the storage of the old store. */
+  readonly isOnOldStore: boolean;
   /** True if the values of the Helm release select Raft storage. */
   readonly valuesSelectRaft: boolean;
 }
@@ -42,7 +44,7 @@ export async function readServerState(ctx: StepContext): Promise<ServerState> {
     readStatefulSet(ctx),
     pod,
     pod.then((seen) => (isScheduled(seen) ? readSealStatus(ctx, `${name}-0`) : undefined)),
-    method.movedBy === undefined ? recordsOf([]) : readState(ctx),
+    readState(ctx),
   ]);
   return {
     release,
@@ -50,6 +52,7 @@ export async function readServerState(ctx: StepContext): Promise<ServerState> {
     pod0,
     status0,
     isMigrated: isMigrated(method, status0, migration),
+    isOnOldStore: isOldStorage(migration, status0?.storageType),
     valuesSelectRaft: wantsRaft(release),
   };
 }

@@ -5,7 +5,13 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
 import { textAt, textsAt } from "../cluster/fields.ts";
 import { serverContainer } from "../cluster/serverContainer.ts";
-import { MISSING_TOOL, ranOutOfMemory, throwUnlessSucceeded, type JobResult } from "../jobs/jobResult.ts";
+import {
+  MISSING_TOOL,
+  ranOutOfMemory,
+  throwUnlessSucceeded,
+  type JobResult,
+  NO_STORE,
+} from "../jobs/jobResult.ts";
 import { removeOwnJob, runJob, type NodeJob } from "../jobs/nodeJob.ts";
 import { configTrialJob, TRIAL, withLessMemory } from "../jobs/stepJobs.ts";
 import { helperContainers, neededContainers } from "../jobs/trialContainers.ts";
@@ -383,10 +389,10 @@ function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: 
   }
   throwUnlessSucceeded(result, {
     21: [
-      "a client has just written an entry to Raft that cannot be stored in the old storage. Run the same command again to see which entry it is",
+      "a client has just written an entry to Raft whose name cannot be a file name. Run the same command again to see which entry it is",
       "F78",
     ],
-    22: ["no core/_keyring was found: the volume does not contain the old store at its root", "I18"],
+    22: NO_STORE,
     24: [
       `the volume has no room for ${copy.name === "trial" ? "the trial's copy of the old store" : "the new store"}. Enlarge the volume`,
       "F33",

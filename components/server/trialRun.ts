@@ -25,7 +25,7 @@ import { provenKey } from "./unseal/provenKey.ts";
 import type { Credential } from "../openbao/keys/concealed.ts";
 import type { ConfigTrial } from "./configTrial.ts";
 import { headlessService } from "../chart/objects.ts";
-import { readState, resultOf } from "../run/state/readState.ts";
+import { readState, resultOf, oldStoreOf } from "../run/state/readState.ts";
 
 const KEEP_ALIVE_MS = 20_000;
 /** Above this size, the trial trades memory for time as the cutover does. Below it, the test server's memory matters more. */
@@ -186,7 +186,7 @@ async function planCopy<T>(
       "start-3.hcl": trialConfig(source, {
         ...server,
         path: "/scratch/file",
-        isOnFiles: true,
+        oldStorage: (await oldStoreOf(ctx)).kind.type,
         rawStorage: opens && starts === "control",
       }),
       [`start-${UNLOADED_START}.hcl`]: onRaft,

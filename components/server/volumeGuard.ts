@@ -1,4 +1,4 @@
-import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult.ts";
+import { MISSING_TOOL, throwUnlessSucceeded, NO_STORE } from "../jobs/jobResult.ts";
 import { runJob } from "../jobs/nodeJob.ts";
 import { guardJob, type Guard } from "../jobs/stepJobs.ts";
 import type { StepContext } from "../run/step.ts";
@@ -18,7 +18,7 @@ export async function setGuard(ctx: StepContext, guard: Guard, node: string | un
       "next to the old store, the volume contains a Raft store that this program did not create, and that is initialised or in use. Check what that store contains, and then move vault.db and the folder raft elsewhere",
       "F19",
     ],
-    22: ["no core/_keyring was found: the volume does not contain the old store at its root", "I18"],
+    22: NO_STORE,
     24: VOLUME_FULL,
     29: MISSING_TOOL,
   });

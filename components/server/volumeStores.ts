@@ -4,6 +4,9 @@ import { posix } from "node:path";
 import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
 import { runInContainer, type ContainerName } from "../cluster/podCommand.ts";
 
+/** The user creates this file in the folder of a file storage that a PebbleDB store has replaced. The search then ignores that storage. */
+export const OUTDATED_MARK = ".outdated";
+
 /**
  * Prints records of three fields that end in NUL: a fact, a folder, and for a comparison a second folder. It searches three
  * levels of folders below $1, without the hidden ones, in which this program and file systems keep their copies.
@@ -23,6 +26,7 @@ export LC_ALL=C
 for tool in cat grep ls tail tr; do command -v "$tool" > /dev/null || exit; done
 cd "$1" || exit
 say() { printf '%s\0%s\0%s\0' "$1" "$2" "$3"; }
+has_files() { [ -f "$1/core/_keyring" ] && [ ! -e "$1/${OUTDATED_MARK}" ]; }
 walk() {
   "$1" "$2"
   [ "$3" -gt 0 ] || return 0
@@ -49,7 +53,7 @@ date_files() {
   elif [ -n "$(find "$old/core" -type f ! -newer "$oldest" 2> /dev/null)" ]; then say newer "$db" "$old"; fi
 }
 compare() {
-  [ -f "$1/core/_keyring" ] || return 0
+  has_files "$1" || return 0
   old=$1
   set --
   for mount in "$old"/logical/????????-????-????-????-????????????; do
@@ -60,7 +64,7 @@ compare() {
 }
 examine() {
   [ -r "$1" ] && [ -x "$1" ] && { [ ! -d "$1/core" ] || [ -x "$1/core" ]; } || say closed "$1"
-  [ ! -f "$1/core/_keyring" ] || say file "$1"
+  ! has_files "$1" || say file "$1"
   [ ! -s "$1/core/_migration" ] || [ -e "$1/.openbao-raft-migration/lock" ] || say locked "$1"
   db=$1
   for type in raft pebbledb; do

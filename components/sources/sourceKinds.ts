@@ -3,8 +3,9 @@ import { clean } from "../text/text.ts";
 import { compareVersions, versionNumbers } from "../text/version.ts";
 import { FILE_STORAGE } from "./fileStorage/fileStorage.ts";
 import type { SourceKind, Versions } from "./sourceKind.ts";
+import { PEBBLEDB } from "./pebbleDb/pebbleDb.ts";
 
-export const SOURCE_KINDS: readonly SourceKind[] = [FILE_STORAGE];
+export const SOURCE_KINDS: readonly SourceKind[] = [FILE_STORAGE, PEBBLEDB];
 
 /** A single Raft node is migrated, too, but its entries are not copied. */
 const RAFT_VERSIONS: Versions = { oldest: "2.4", newest: "2.7" };
@@ -12,7 +13,6 @@ const RAFT_VERSIONS: Versions = { oldest: "2.4", newest: "2.7" };
 const STORAGE_NAMES: ReadonlyMap<string, string> = new Map([
   ...SOURCE_KINDS.map(({ type, name }) => [type, name] as const),
   ["raft", "Raft"],
-  ["pebbledb", "PebbleDB"],
   ["postgresql", "PostgreSQL"],
 ]);
 
@@ -26,7 +26,10 @@ export function classifyStorage(storageType: string | undefined): "source" | "ra
   return sourceKind(storageType) === undefined ? "foreign" : "source";
 }
 
-/** Returns true if a server with this storage is on the old store. It is false if the storage is not known. */
+/**
+ * Returns true for a storage whose entries this program can copy, and false if the storage is not known. Once a migration has
+ * begun, only one of them is the old store, so ask `isOldStorage` then.
+ */
 export function isSource(storageType: string | undefined): boolean {
   return classifyStorage(storageType) === "source";
 }
@@ -58,7 +61,7 @@ export function versionFit({ oldest, newest }: Versions, version: string): Versi
 
 /** Names the versions on which a kind of storage is migrated, such as "OpenBao 2.4 to 2.6, except 2.5.0". */
 export function takenVersions({ oldest, newest }: Versions): string {
-  return `OpenBao ${oldest} to ${newest}, except ${FAULTY_RELEASE}`;
+  return oldest === newest ? `OpenBao ${oldest}` : `OpenBao ${oldest} to ${newest}, except ${FAULTY_RELEASE}`;
 }
 
 /**
@@ -75,7 +78,7 @@ export function refusalOf({
   const kind = versionsOf(storageType);
   const refusal = "this release of the program does not migrate";
   if (kind === undefined)
-    return `${refusal} ${storageName(storageType)}, only ${[...SOURCE_KINDS.map(({ name }) => name), "Raft"].join(" and ")}`;
+    return `${refusal} ${storageName(storageType)}, only ${SOURCE_KINDS.map(({ name }) => name).join(", ")} and Raft`;
   return versionFit(kind, version) === "too-new"
     ? `${refusal} OpenBao ${clean(version)}. On ${storageName(storageType)}, it knows the versions up to ${kind.newest}`
     : undefined;

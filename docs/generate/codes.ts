@@ -443,6 +443,14 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Another cluster reads a file to which the program would commit, so the merge would change that cluster too.",
     "Name a file that only this cluster reads, or give your consent: docs/delivery.md#a-file-that-several-clusters-read.",
   ],
+  F122: [
+    "The newest write-ahead log of the PebbleDB store is missing or has shrunk. A server would open the store without its last writes.",
+    "Delete nothing from the volume, and follow docs/troubleshooting.md#the-log-of-pebbledb-is-cut-short.",
+  ],
+  F123: [
+    "The command `bao operator migrate` of this OpenBao cannot write file storage, through which a PebbleDB store is copied and verified.",
+    "Leave the server as it is, and wait for a release of this program that supports its version.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

@@ -24,7 +24,7 @@ import { runStages } from "../pulumi/runStages.ts";
 import { PulumiStack } from "../pulumi/pulumiStack.ts";
 import { installSource, removeSource } from "../source/install.ts";
 import { unsealOnce } from "../source/sealValues.ts";
-import { OPENBAO_VERSION } from "../objects/names.ts";
+import { OPENBAO_VERSION, PEBBLEDB_VERSION } from "../objects/names.ts";
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 import { installCrds } from "../standins/crds/installCrds.ts";
 import { startHelmController } from "../standins/helmController/start.ts";
@@ -47,14 +47,16 @@ import { amount } from "../../components/text/text.ts";
 import { distantKubeconfig } from "../cluster/slowLink.ts";
 import { roundTripProblem } from "../options/roundTrip.ts";
 import { deriveState } from "../../components/run/state/deriveState.ts";
+import { type SourceStorageKind, REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { waiveTransitCache } from "../scenarios/stackConfig.ts";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
-  [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]
+  [--storage file|pebbledb] [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]
 Measures the cutover on the throw-away cluster, once for each number of KV keys in --sizes. It reports the outage that a
 client sees and the copy rate, both for this program and for a manual migration (scale to 0, bao operator migrate, start,
 unseal, with OpenBao's default Raft timing). Then it measures the outage of a rollback that keeps every write.
 Finally it runs the default rehearsal, and reports how long its migration takes from the first preview to the end of land.
---only measures only the outage, or only the whole migration. --sizes, --same-store, --openbao, --cpu-limit and
+--only measures only the outage, or only the whole migration. --sizes, --same-store, --storage, --openbao, --cpu-limit and
   --performance-multiplier apply only to the outage.
 --runs (1 to 100, default 1) repeats the program's migration, each time on a new store, and reports the median.
 --same-store runs one complete migration, and then repeats only the steps from the stop to the unseal on the same store.
@@ -63,6 +65,7 @@ Finally it runs the default rehearsal, and reports how long its migration takes 
 --round-trip (0 to 1000, default 0) adds that many milliseconds between the program and the API server, as for a remote
   operator. The client and the manual migration are not delayed. To rehearse, --beside needs a version with this option.
 --cpu-limit (100 to 9999, default none) limits the CPU of the server and of the program's Jobs.
+--storage is the storage of the source (default file).
 --openbao is the version or the binary of another OpenBao.
 --performance-multiplier sets the config key performanceMultiplier (1 to 10, default 1; OpenBao's default is 5).`;
 const started = Date.now();
@@ -94,6 +97,7 @@ interface BenchOptions {
   readonly beside: string | undefined;
   /** The round trip time that is added between the program and the API server, in milliseconds. */
   readonly roundTripMs: number;
+  readonly storage: SourceStorageKind;
   readonly openbao: OpenBaoBuild;
   /** Config values for the program's Pulumi stack. */
   readonly config: { readonly performanceMultiplier: number; readonly jobResources?: object };
@@ -115,7 +119,8 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
       "cpu-limit": { type: "string" },
       only: { type: "string" },
       beside: { type: "string" },
-      openbao: { type: "string", default: OPENBAO_VERSION },
+      storage: { type: "string", default: "file" },
+      openbao: { type: "string" },
       "performance-multiplier": { type: "string", default: String(DEFAULT_PERFORMANCE_MULTIPLIER) },
     },
   });
@@ -130,6 +135,10 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
   const parts = PARTS.filter((part) => part === (values.only ?? part));
   if (parts.length === 0)
     throw new Error(`--only ${JSON.stringify(values.only)}: expected outage or migration\n${USAGE}`);
+  const storage = REHEARSED_METHODS.migrate.storages.find((one) => one === values.storage);
+  if (storage === undefined)
+    throw new Error(`--storage ${JSON.stringify(values.storage)}: expected file or pebbledb\n${USAGE}`);
+  const openbao = values.openbao ?? (storage === "pebbledb" ? PEBBLEDB_VERSION : OPENBAO_VERSION);
   const distance = roundTripProblem(values["round-trip"]);
   if (distance !== undefined) throw new Error(`${distance}\n${USAGE}`);
   const cpu = values["cpu-limit"];
@@ -147,7 +156,8 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
       roundTripMs: Number(values["round-trip"]),
       sameStore: values["same-store"],
       beside: values.beside === undefined ? undefined : resolveCheckout(values.beside),
-      openbao: findOpenBao("--openbao", values.openbao, false),
+      storage,
+      openbao: findOpenBao("--openbao", openbao, false),
       config: { performanceMultiplier: multiplier.data, ...(jobResources && { jobResources }) },
     };
   throw new Error(
@@ -210,12 +220,12 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
   log(`${keys} keys by hand: outage ${(hand.outageMs / 1000).toFixed(1)} s, copy ${hand.copySeconds} s`);
   const program = [];
   const other = [];
-  const fileConfig = await readServerConfig(kube);
+  const oldConfig = await readServerConfig(kube);
   let stack: PulumiStack | undefined;
   for (let run = 1; run <= runs; run++) {
     const folder = join(runDir, String(run));
     let migrate: () => Promise<unknown>;
-    if (sameStore && stack !== undefined) migrate = await prepareRepeat(kube, stack, fileConfig);
+    if (sameStore && stack !== undefined) migrate = await prepareRepeat(kube, stack, oldConfig);
     else {
       if (run > 1) await reinstallSource(kube, keys, options);
       const fresh = (stack = await newStack(folder, options));
@@ -228,7 +238,7 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
     const otherResult = await measureProgram(
       kube,
       `${folder}-beside`,
-      await prepareRepeat(kube, stack, fileConfig, beside),
+      await prepareRepeat(kube, stack, oldConfig, beside),
     );
     log(`${keys} keys by the other version: outage ${(otherResult.outageMs / 1000).toFixed(1)} s`);
     other.push(otherResult);
@@ -276,13 +286,14 @@ async function measureRollback(kube: KubeClient, runDir: string, stack: PulumiSt
 async function reinstallSource(
   kube: KubeClient,
   keys: number,
-  { openbao, beside, config }: BenchOptions,
+  { storage, openbao, beside, config }: BenchOptions,
 ): Promise<void> {
   await removeSource({ kube });
   await installSource({
     keys,
     log,
     kube,
+    storage,
     openbao: openbao.version,
     forReleased: beside !== undefined,
     values: {
@@ -302,7 +313,11 @@ async function waitForWrite(load: RunningLoad): Promise<void> {
 
 async function newStack(runDir: string, options: BenchOptions): Promise<PulumiStack> {
   const kubeconfig = await distantKubeconfig(kubeconfigPath(), options.roundTripMs);
-  const config = { ...options.config, inventory: { volatile: ["secret/load/"] } };
+  const config = {
+    ...options.config,
+    ...waiveTransitCache(options),
+    inventory: { volatile: ["secret/load/"] },
+  };
   return new PulumiStack({ runDir, kubeconfig, config, log });
 }
 
@@ -310,7 +325,7 @@ async function measureManualMigration(kube: KubeClient, runDir: string): Promise
   const load = await startLoad(runDir, { kube, ...LOAD_OPTIONS });
   let loadLog: LoadLog | undefined;
   try {
-    // Stop the client load while the server is still on Raft, so that the return to file storage is not
+    // Stop the client load while the server is still on Raft, so that the return to the old store is not
     // measured.
     const { copySeconds } = await migrateByHand(kube, async () => {
       await waitForWrite(load);

@@ -1,10 +1,12 @@
 #!/bin/sh
-# The benchmark's baseline: a migration by hand. It copies the file storage to Raft in place, with the
+# The benchmark's baseline: a migration by hand. It copies the old store to Raft in place, with the
 # defaults of `bao operator migrate`, and does not verify the copy. It uses no marker file.
 set -eu
-cat > /scratch/migrate.hcl <<'HCL'
-storage_source "file" {
-  path = "/openbao/data"
+storage=file folder=/openbao/data
+[ ! -d "$folder/pebbledb" ] || storage=pebbledb folder=$folder/pebbledb
+cat > /scratch/migrate.hcl <<HCL
+storage_source "$storage" {
+  path = "$folder"
 }
 storage_destination "raft" {
   path    = "/openbao/data"

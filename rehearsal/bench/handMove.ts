@@ -40,14 +40,19 @@ export interface ManualMigration {
 
 /**
  * Migrates as a manual runbook would: scale to 0, run `bao operator migrate` with its defaults, start, and
- * unseal. Afterwards it returns the volume to file storage, so that the program's own cutover is measured on
+ * unseal. Afterwards it returns the volume to the old store, so that the program's own cutover is measured on
  * the same data.
- * @param settle called while the server is active on Raft, before the return to file storage
+ * @param settle called while the server is active on Raft, before the return to the old store
  */
 export async function migrateByHand(kube: KubeClient, settle: () => Promise<void>): Promise<ManualMigration> {
   await kube.mergePatch(HELM_RELEASE, { spec: { suspend: true } });
   const before = await readServerConfig(kube);
-  const target = raftConfig(before, { namespace: NS, release: RELEASE, replicas: 3 });
+  const target = raftConfig(before, {
+    namespace: NS,
+    release: RELEASE,
+    replicas: 3,
+    dataPath: "/openbao/data",
+  });
   const text = String(target).replace(/storage "raft" \{/, `$&\n  node_id = "${POD}"`);
 
   const fromMs = Date.now();
@@ -57,13 +62,13 @@ export async function migrateByHand(kube: KubeClient, settle: () => Promise<void
   const toMs = Date.now();
   await settle();
 
-  await returnToFileStorage(kube, before);
+  await returnToOldStore(kube, before);
   await kube.mergePatch(HELM_RELEASE, { spec: { suspend: false } });
   return { copied: Number(facts["copied"]), copySeconds: Number(facts["copySeconds"]), fromMs, toMs };
 }
 
-/** Deletes the Raft store, and starts the server on the file storage with the server config `config`. */
-export async function returnToFileStorage(kube: KubeClient, config: string): Promise<void> {
+/** Deletes the Raft store, and starts the server on the old store with the server config `config`. */
+export async function returnToOldStore(kube: KubeClient, config: string): Promise<void> {
   await stopServer(kube);
   await runBenchJob(kube, "rollback.sh");
   await startServer(kube, config);

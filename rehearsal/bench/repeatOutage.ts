@@ -13,7 +13,7 @@ import { outageSteps } from "../../components/run/plan.ts";
 import type { PulumiStack } from "../pulumi/pulumiStack.ts";
 import { SOURCE_NAMESPACE as NS } from "../objects/namespaces.ts";
 import { toolPath } from "../tools/tools.ts";
-import { returnToFileStorage, readServerConfig, writeServerConfig } from "./handMove.ts";
+import { returnToOldStore, readServerConfig, writeServerConfig } from "./handMove.ts";
 import { resultOf } from "../../components/run/state/readState.ts";
 
 const JOURNAL = `/api/v1/namespaces/${NS}/configmaps/${JOURNAL_NAME}`;
@@ -41,7 +41,7 @@ interface CommandResource {
 /**
  * Resets a migrated store to the moment before the server was stopped for the migration.
  * @param stack a stack that has passed stage cutover
- * @param fileConfig the server config from before the migration
+ * @param oldConfig the server config from before the migration
  * @param checkout the checkout of the program whose steps are run. @default this checkout
  * @returns a function that runs the steps from the stop to the unseal, each with the command that Pulumi used
  * for it
@@ -49,13 +49,13 @@ interface CommandResource {
 export async function prepareRepeat(
   kube: KubeClient,
   stack: PulumiStack,
-  fileConfig: string,
+  oldConfig: string,
   checkout = stack.workspace,
 ): Promise<() => Promise<void>> {
   const runStep = await stepRunner(stack, checkout);
   const raftConfig = await readServerConfig(kube);
   await removeJob(kube, NS, "openbao-raft-carry");
-  await returnToFileStorage(kube, fileConfig);
+  await returnToOldStore(kube, oldConfig);
   await removeJournalEntries(kube, [KEY_PROOF, ISSUER_RECORD, ...OUTAGE_STEPS]);
   await runStep(KEY_PROOF);
   const journal = new Journal(kube, NS, (await readJournal(kube, NS)).at(-1)!.holder);

@@ -41,7 +41,7 @@ export class ArgoCdReview {
     return new ArgoCdReview(kube, bare, log, await commitsIn(bare));
   }
 
-  /** Checks the state after a rollback to file storage, and returns those claims. */
+  /** Checks the state after a rollback to the old store, and returns those claims. */
   async rolledBack(): Promise<Claim[]> {
     const claims = [
       await this.commitsClaim("the rollback needed no commit", 0),

@@ -1,6 +1,6 @@
 import { at } from "../../components/cluster/fields.ts";
 import { plaintextOf, type TransitEvent } from "../load/client/encryption.ts";
-import { FILE_SERVER } from "../load/client/leader.ts";
+import { OLD_SERVER } from "../load/client/leader.ts";
 import { acknowledgedBetween, type LoadLog } from "../load/loadLog.ts";
 import type { Window } from "../load/lostByRollback.ts";
 import type { BaoSession } from "../source/baoSession.ts";
@@ -71,7 +71,7 @@ export async function ciphertextClaim(
 }
 
 function countRaftLeaders(events: readonly TransitEvent[]): number {
-  return new Set(events.map(({ leader }) => leader).filter((leader) => leader !== FILE_SERVER)).size;
+  return new Set(events.map(({ leader }) => leader).filter((leader) => leader !== OLD_SERVER)).size;
 }
 
 /** Describes what a client has left untested, although OpenBao was acknowledging its writes. */

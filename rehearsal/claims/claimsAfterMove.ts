@@ -9,12 +9,12 @@ import type { ArgoCdKind } from "../argoCd/chartApplier.ts";
 import { syncedClaim } from "./argoCdClaims.ts";
 import { unreviewedClaims } from "./driftClaims.ts";
 import { cleanupClaims } from "./cleanupClaims.ts";
-import { fileStorageClaims, keepsFileStorage } from "./fileStorageClaim.ts";
 import { landedClaims, alertClaim, otherClusterClaim } from "./landedClaims.ts";
 import type { ArgoCdReview } from "./argoCdReview.ts";
 import type { FluxReview } from "./fluxReview.ts";
 import type { Claim } from "./claim.ts";
 import { handedBackClaim } from "./handedBackClaim.ts";
+import { keepsOldStore, oldStoreClaims } from "./oldStoreClaims.ts";
 
 export interface AfterMigration {
   readonly options: RehearsalOptions;
@@ -37,11 +37,11 @@ export async function claimsAfterMove(
   journal: readonly JournalEntry[],
 ): Promise<Claim[]> {
   const { names } = options;
-  // Only a migration from file storage changes which Service the Ingress points to.
+  // Only a migration that copies the entries changes which Service the Ingress points to.
   const isRerouted = REHEARSED_METHODS[options.method].copiesEntries && (load.roads ?? []).length > 0;
   const sinceCutover = [
     ...(isRerouted ? [servedClaim(load, journal)] : []),
-    ...(keepsFileStorage(options) ? await fileStorageClaims(kube, names) : []),
+    ...(keepsOldStore(options) ? await oldStoreClaims(kube, options) : []),
   ];
   if (!includesStage(options, "land")) return sinceCutover;
   return [
@@ -50,7 +50,7 @@ export async function claimsAfterMove(
     ...(rehearsesWithArgoCd(options)
       ? []
       : [...(await landedClaims(kube, checkout, options.replicas)), await otherClusterClaim(checkout)]),
-    ...(options.cleanup ? await cleanupClaims(kube, names) : []),
+    ...(options.cleanup ? await cleanupClaims(kube, options) : []),
     ...(options.context === undefined ? [await alertClaim(kube, names)] : []),
     ...((await review?.claims()) ??
       (argoCd === undefined

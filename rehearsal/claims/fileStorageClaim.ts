@@ -6,13 +6,10 @@ import { readJournal } from "../../components/cluster/journal.ts";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import { volumeFolder } from "../cluster/claimVolume.ts";
 import { setAsideAt } from "../load/lostByRollback.ts";
-import type { RehearsalOptions } from "../options/options.ts";
 import type { Claim } from "./claim.ts";
-import { REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
 import { dataClaim, type SourceNames } from "../objects/names.ts";
 import { USER_NAMES } from "../source/userFiles.ts";
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
-import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
 /**
  * Names at the root of the volume that belong to Raft, to this program, to the file system or to the user, and not
@@ -29,30 +26,6 @@ const NOT_COPIED = /^core\/(_lock|leader\/.*)$/;
  * start on a store that contains it.
  */
 export const FENCE = "core/_migration";
-
-/**
- * Returns true if the old file storage still exists at the end of the rehearsal, on a volume that this
- * machine can read.
- */
-export function keepsFileStorage({
-  context,
-  method,
-  cleanup,
-}: Pick<RehearsalOptions, "context" | "method" | "cleanup">): boolean {
-  return context === undefined && REHEARSED_METHODS[method].copiesEntries && !cleanup;
-}
-
-/**
- * Checks that the old file storage is unchanged except for the added fence file (core/_migration, which
- * blocks a server's start), because a rollback starts the server on that storage. The rehearsal hashes the
- * files itself, independently of the program.
- */
-export async function fileStorageClaims(kube: KubeClient, names: SourceNames): Promise<Claim[]> {
-  const folder = await volumeFolder(kube, dataClaim(names));
-  const journal = await readJournal(kube, SOURCE_NAMESPACE);
-  const carryEntry = recordsOf(journal).step("carry").result;
-  return [sameManifestClaim(folder, carryEntry?.observed ?? {}), fenceClaim(folder)];
-}
 
 /**
  * Checks that the fence file, which stops a server from starting on the old file storage, is a valid storage

@@ -1,6 +1,6 @@
 import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../components/cluster/journal.ts";
 import type { IdentityCheck } from "../load/client/identityToken.ts";
-import { FILE_SERVER } from "../load/client/leader.ts";
+import { OLD_SERVER } from "../load/client/leader.ts";
 import { acknowledgedBetween, type LoadLog } from "../load/loadLog.ts";
 import { ROOT_ISSUER } from "../source/identityTokens.ts";
 import type { Claim } from "./claim.ts";
@@ -50,7 +50,7 @@ export function identityTokenClaim(
     ...untestedLeaders(load),
   ];
   const valid = checks.filter(isValid);
-  const onRaft = valid.filter(({ leader }) => leader !== FILE_SERVER);
+  const onRaft = valid.filter(({ leader }) => leader !== OLD_SERVER);
   const leaders = new Set(onRaft.map(({ leader }) => leader)).size;
   return {
     claim: `${when}, the client's identity token has stayed valid, and new tokens name the configured issuer`,
@@ -76,11 +76,11 @@ function isValid({ isAccepted, issuer }: IdentityCheck): boolean {
 function allowedGaps(checks: readonly IdentityCheck[], journal: readonly JournalEntry[]): Gap[] {
   const keepsWrites = journal.some(isEntryOf("rollback-trial"));
   return checks.flatMap(({ leader }, index) => {
-    const [before, isOnFiles] = [checks[index - 1], leader === FILE_SERVER];
-    if (before === undefined || isOnFiles === (before.leader === FILE_SERVER)) return [];
+    const [before, isOldServer] = [checks[index - 1], leader === OLD_SERVER];
+    if (before === undefined || isOldServer === (before.leader === OLD_SERVER)) return [];
     // A rollback that discards the writes returns to the original files, which still have the issuer.
-    if (isOnFiles && !keepsWrites) return [];
-    const step: string = isOnFiles ? "rollback-issuer" : "restore-issuer";
+    if (isOldServer && !keepsWrites) return [];
+    const step: string = isOldServer ? "rollback-issuer" : "restore-issuer";
     const restoredMs = journal
       .filter(isEntryOf(step, "done", "found"))
       .map(({ time }) => Date.parse(time))
@@ -89,7 +89,7 @@ function allowedGaps(checks: readonly IdentityCheck[], journal: readonly Journal
     const since = checks.slice(index);
     const end = since.findIndex((check) => isValid(check) || check.startMs > restoredMs);
     return [
-      { after: isOnFiles ? "the rollback" : "the cutover", checks: end < 0 ? since : since.slice(0, end) },
+      { after: isOldServer ? "the rollback" : "the cutover", checks: end < 0 ? since : since.slice(0, end) },
     ];
   });
 }

@@ -269,7 +269,7 @@ function shortDigest(digest: unknown): string {
 
 /**
  * Returns the assertions that only the expected client writes were lost. They apply if the rehearsal
- * discarded data on purpose, by rolling back from Raft to the old file storage or by restoring an older
+ * discarded data on purpose, by rolling back from Raft to the old store or by restoring an older
  * snapshot file. Otherwise the list is empty.
  */
 function abandonedStoreClaims({ givenUp, journal, sourceId }: Outcome, load: LoadLog): Claim[] {
@@ -313,11 +313,11 @@ function migrationMethodClaim(
   const properties = REHEARSED_METHODS[method];
   if (properties.copiesEntries) {
     const carried = recordedFacts(outcome, "carry");
-    // The Raft store may have more entries than the file storage. They were prepared during the trial
+    // The Raft store may have more entries than the old store. They were prepared during the trial
     // migration on a copy of the data: Raft's TLS keyring, and any repaired mount tables.
     const [entries, more] = [Number(carried.entries), (carried.tables ?? 0) + (carried.keyrings ?? 0)];
     return {
-      claim: "the Raft store equals the file storage, entry by entry",
+      claim: "the Raft store equals the old store, entry by entry",
       ofContent: true,
       holds: entries > 0 && entries + more === carried.copied,
       seen: `${entries} entries in both manifests, ${String(carried.copied)} copied${more === 0 ? "" : `, ${more} of them from the trial`}`,

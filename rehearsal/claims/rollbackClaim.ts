@@ -11,7 +11,7 @@ export function rollbackClaim(journal: readonly JournalEntry[], ...more: readonl
   const { lost, regressed, equal } = compared?.observed ?? {};
   const found = `${String(equal)} equal, ${String(lost)} lost, ${String(regressed)} older`;
   return {
-    claim: "the rollback lost nothing that the file storage had",
+    claim: "the rollback lost nothing that the old store had",
     ofContent: true,
     holds: lost === 0 && regressed === 0 && Number(equal) > 0,
     seen: [found, ...more].join("; "),

@@ -10,6 +10,7 @@ import { configMap } from "../../components/openbao/config/mergedConfig.ts";
 import { apiListener, auditDevices, sourceStorage } from "../../components/openbao/config/serverConfig.ts";
 import { AUDIT_SINK } from "../source/jwtIssuer.ts";
 import { amount } from "../../components/text/text.ts";
+import { PEBBLEDB_FOLDER } from "../objects/names.ts";
 
 const SWITCH = /^(?:true|false|[01])$/;
 const COUNT = /^\d{1,7}$/;
@@ -48,8 +49,8 @@ const DATA_FOLDER = "/openbao/data";
 const AUDIT_FOLDER = "/openbao/audit";
 
 /**
- * Returns a server config with file storage, without TLS and without a seal. The rehearsal adds TLS and the
- * seal later, with keys of its own.
+ * Returns a server config with file storage, without TLS and without a seal. The rehearsal adds the storage,
+ * TLS and the seal later, with keys of its own.
  * @param hasAuditVolume whether the pods have a volume for audit logs
  * @throws Error for an audit device that the rehearsal cannot imitate
  */
@@ -83,6 +84,8 @@ export function likeServerConfig(
     block('storage "file"', [`path = "${DATA_FOLDER}"`]),
     ...audits.map((one) => one.block),
   ];
+  const { type, path } = sourceStorage(config);
+  const ownPath = type === "pebbledb" ? `${DATA_FOLDER}/${PEBBLEDB_FOLDER}` : DATA_FOLDER;
   const others = configBlocks(config, "listener").length - 1;
   return {
     text: `${blocks.map((lines) => lines.join("\n")).join("\n\n")}\n`,
@@ -97,9 +100,7 @@ export function likeServerConfig(
         ? ["the receivers of audit entries: the rehearsal sends the entries to a pod of its own"]
         : []),
       ...(others > 0 ? [amount(others, "more listener")] : []),
-      ...(sourceStorage(config).path === DATA_FOLDER
-        ? []
-        : [`the storage path: the rehearsal uses ${DATA_FOLDER}`]),
+      ...(path === ownPath ? [] : [`the storage path: the rehearsal uses ${ownPath}`]),
     ],
   };
 }

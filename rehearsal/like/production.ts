@@ -23,10 +23,15 @@ import { deployedOf, helmRecord, helmRevisions } from "../../components/release/
 const READ_MS = 20_000;
 const COUNT_MS = 120_000;
 /**
- * Shell command that counts the entries of the file storage, which has one file "_KEY" for each entry. It
- * runs in the server's container. du and grep stream their input, so they do not endanger its memory limit.
+ * The shell commands that count the entries of a store in the server's container. They stream their input, so they do not
+ * endanger its memory limit. File storage has one file "_KEY" for each entry. The entries of a running PebbleDB cannot be
+ * listed, so their number is estimated from its tables and logs, at 512 bytes for each.
  */
-const COUNT = 'du -a "$1" | grep -c "/_[^/]*$"';
+const COUNTS: Readonly<Record<string, string>> = {
+  file: 'du -a "$1" | grep -c "/_[^/]*$"',
+  pebbledb:
+    'n=0; for file in "$1"/*.sst "$1"/*.log; do [ ! -f "$file" ] || n=$((n + $(stat -c %s "$file"))); done; echo $((n / 512))',
+};
 
 /**
  * What was read of the production server. It may contain credentials, so only `derive` and `likeChart` may
@@ -43,7 +48,7 @@ export interface Production {
   readonly unreadFiles: number;
   /** The seal status, or undefined if the server did not answer. */
   readonly seal?: SealStatus | undefined;
-  /** Number of entries in the file storage, or undefined if they could not be counted. */
+  /** Number of entries in the store, or undefined if they could not be counted. */
   readonly entries?: number | undefined;
   /** The chart that is stored in the Helm release, or undefined if Helm has stored no release. */
   readonly chart?: Readonly<Record<string, unknown>> | undefined;
@@ -52,7 +57,7 @@ export interface Production {
 /**
  * Reads the production server. It reads at most two Secrets: the Helm release, for its chart, and the CA that
  * verifies the server's certificate.
- * @param count counts the entries of the file storage; tests replace it
+ * @param count counts the entries of the store; tests replace it
  * @throws Error if the server's StatefulSet or ConfigMap cannot be read
  */
 export async function readProduction(
@@ -82,7 +87,8 @@ export async function readProduction(
       const { type, path } = sourceStorage(serverConfig);
       const container = serverContainer(listAt(statefulSet, "spec", "template", "spec", "containers"));
       const place = { namespace, pod: `${release}-0`, container: textAt(container, "name") ?? "" };
-      return type === "file" && path !== undefined ? await count(kube, place, path) : undefined;
+      const script = COUNTS[type ?? ""];
+      return script !== undefined && path !== undefined ? await count(kube, place, path, script) : undefined;
     }),
   ]);
   const unreadFiles = files.filter(({ text }) => text === undefined).length;
@@ -123,17 +129,18 @@ async function recordedChart(
 }
 
 /**
- * Counts the entries of the file storage inside the server's pod. Only the number leaves the pod, not the
+ * Counts the entries of the store inside the server's pod. Only the number leaves the pod, not the
  * names.
  */
 async function countEntries(
   kube: KubeReader,
   { namespace, pod, container }: Readonly<Record<"namespace" | "pod" | "container", string>>,
   folder: string,
+  script: string,
 ): Promise<number | undefined> {
   let printed = "";
   const output = new PassThrough().on("data", (chunk: Buffer) => (printed += chunk.toString("utf8")));
-  const command = ["sh", "-c", COUNT, "count", folder];
+  const command = ["sh", "-c", script, "count", folder];
   const socket = await new Exec(kube.config).exec(
     namespace,
     pod,

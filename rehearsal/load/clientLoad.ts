@@ -67,13 +67,13 @@ export interface LoadOptions {
 
 /**
  * Returns the options that all clients of a rehearsal share. They provoke the loss of a transit key only in a migration
- * from file storage, because a source on Raft would lose such keys whether or not it is migrated.
+ * from file storage, because a source with transactions can lose such keys whether or not it is migrated.
  */
 export function rehearsalLoad(
   kube: KubeClient,
-  { names, tls, method }: Pick<RehearsalOptions, "names" | "tls" | "method">,
+  { names, tls, method, storage }: Pick<RehearsalOptions, "names" | "tls" | "method" | "storage">,
 ): LoadOptions {
-  const encryption = { provokes: REHEARSED_METHODS[method].copiesEntries };
+  const encryption = { provokes: REHEARSED_METHODS[method].copiesEntries && storage === "file" };
   return { kube, names, tls, encryption, identityRole: IDENTITY_ROLE };
 }
 

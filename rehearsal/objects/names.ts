@@ -61,6 +61,9 @@ export function spellCount(replicas: number, noun = "voter"): string {
  * same version.
  */
 export const OPENBAO_VERSION = "2.4.0";
+/** The default version of a source server on PebbleDB, and the folder of its store, as in the official chart. */
+export const PEBBLEDB_VERSION = "2.7.4";
+export const PEBBLEDB_FOLDER = "pebbledb";
 
 /** Node's official image, in which the client load and the JWT issuer run. */
 export const NODE_IMAGE = "node:26.15.1-alpine";

@@ -74,9 +74,9 @@ function conflictProblems({
     problems.push(
       `--way keep-writes with --carry ${method}: this rollback mode works only with --carry migrate; use --way one-node`,
     );
-  if (rollback !== undefined && rollbackMode === undefined && storage !== "file") {
+  if (rollback !== undefined && rollbackMode === undefined && storage === "raft") {
     problems.push(
-      `--rollback ${rollback} with --carry ${method}: without --way, only a migration from file storage can be rolled back; leave --rollback out, or use --carry reseed --storage file`,
+      `--rollback ${rollback} with --carry ${method}: without --way, only a migration from file storage or PebbleDB can be rolled back; leave --rollback out, or use --carry reseed --storage file`,
     );
   }
   if (isArgoCd && properties.startsEmpty)
@@ -85,7 +85,7 @@ function conflictProblems({
     );
   if (!properties.storages.includes(storage))
     problems.push(
-      `--storage ${storage} with --carry ${method}: only --carry reseed can start from either storage; leave --storage out`,
+      `--storage ${storage} with --carry ${method}: this method starts from ${properties.storages.join(" or ")}; leave --storage out`,
     );
   if (mode !== undefined && !properties.keepsStore)
     problems.push(

@@ -115,7 +115,7 @@ export interface RehearsalOptions {
    * run it again. @default false
    */
   readonly hardenRollback?: boolean;
-  /** After the migration has been made permanent (stage land), remove the old file storage. */
+  /** After the migration has been made permanent (stage land), remove the old store. */
   readonly cleanup: boolean;
   /** The source server's listener has TLS, with a CA of its own. */
   readonly tls: boolean;

@@ -5,8 +5,8 @@ import { DELIVERIES } from "../../components/config/deliveryConfig.ts";
 import { STAGES, type Stage } from "../../components/config/configSchema.ts";
 import { backendProblem } from "./backend.ts";
 import { DEFAULT_FAILURES, FAILURES, parseFailures, type FailureName } from "./failures.ts";
-import { REHEARSED_METHODS } from "./rehearsedMethod.ts";
-import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, TOKENS } from "../objects/names.ts";
+import { REHEARSED_METHODS, SOURCE_STORAGES } from "./rehearsedMethod.ts";
+import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, TOKENS, PEBBLEDB_VERSION } from "../objects/names.ts";
 import { parseHardening, ONE_KEY, parseSeal, SEALS, sealText, hookOf, HOOKS } from "./seal.ts";
 import { HELP_HINT } from "./usage.ts";
 import { roundTripProblem } from "./roundTrip.ts";
@@ -95,6 +95,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   const rollbackStage =
     rollback === undefined ? undefined : oneOf("rollback", rollback, [...BEFORE_LAND, "harden"]);
   const read = {
+    ...(storage === "pebbledb" && { openbao: PEBBLEDB_VERSION }),
     ...same,
     seal: opening.seal,
     hook: hookOf(opening),
@@ -114,7 +115,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     ),
     method,
     storage:
-      (storage !== undefined && oneOf("storage", storage, ["file", "raft"])) ||
+      (storage !== undefined && oneOf("storage", storage, SOURCE_STORAGES)) ||
       REHEARSED_METHODS[method].storages[0],
     ...((keepsStore || mode !== undefined) && { mode: oneOf("mode", mode ?? "ha", CHART_MODES) ?? "ha" }),
     delivery: oneOf("delivery", delivery, DELIVERIES) ?? "flux",

@@ -5,12 +5,13 @@ import {
 } from "../../components/config/migrationMethod.ts";
 
 /** The source server's storage backend before the migration. "raft" means a single Raft node. */
-export type SourceStorageKind = "file" | "raft";
+export type SourceStorageKind = (typeof SOURCE_STORAGES)[number];
+export const SOURCE_STORAGES = ["file", "pebbledb", "raft"] as const;
 
 /** A migration method, with the additional properties that only the rehearsal needs. */
 export interface RehearsedMethod extends MigrationMethod {
-  /** Describes what the migration starts from, for the report's title. */
-  readonly startsFrom: string;
+  /** Describes what the migration starts from, for the report's title. @default the name of the source's storage */
+  readonly startsFrom?: string;
   /** The storage backends that the source server can have. The first is the default. */
   readonly storages: readonly [SourceStorageKind, ...SourceStorageKind[]];
   /**
@@ -23,8 +24,7 @@ export interface RehearsedMethod extends MigrationMethod {
 export const REHEARSED_METHODS: Readonly<Record<MethodName, RehearsedMethod>> = {
   migrate: {
     ...MIGRATION_METHODS.migrate,
-    startsFrom: "file storage",
-    storages: ["file"],
+    storages: ["file", "pebbledb"],
     killedIn: { backup: "file-copy", cutover: "flip" },
   },
   restore: {

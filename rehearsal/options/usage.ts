@@ -21,7 +21,8 @@ export const USAGE = `npm run rehearse -- [options]
   --backend URL   keep stack dev in this Pulumi backend, where production reads its evidence (file:///FOLDER, s3://...)
   --carry PATH    the migration method: migrate (default), restore, restore-file (from an existing snapshot file), reseed or
                   none; all except migrate start from a source on Raft
-  --storage file  with --carry reseed: the source is on file storage
+  --storage S     the source's storage: file (default) or pebbledb, which makes 2.7.4 the default of --openbao; with --carry
+                  reseed, raft (default) or file
   --mode M        with --carry none: the chart's mode of the one Raft node, ha (default; with the chart's default config,
                   unless the seal or TLS needs another) or standalone
   --lost          with --carry restore-file: delete the source's data before the migration begins
@@ -59,7 +60,7 @@ export const USAGE = `npm run rehearse -- [options]
                   rollback; then migrate again to the end
   --harden WHAT   after stage land, run stage harden to change the seal to static, transit, or key shares for key
                   holders, such as shares:5/3
-  --cleanup       after stage land, remove the old file storage, and check that it is gone
+  --cleanup       after stage land, remove the old store, and check that it is gone
   --flux          install the source from Git with the real Flux controllers (builds them once: 30 minutes on two cores)
   --elsewhere     the HelmRelease is in namespace flux-system, with another name, targetNamespace and releaseName
   --around        the HelmRelease installs a wrapper chart that has OpenBao's chart as a dependency

@@ -17,6 +17,7 @@ import { PLATFORM_NAMES, type SourceNames, dataClaim } from "../objects/names.ts
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
 import { killAtTheStop } from "./operatorDies.ts";
 import { failureCauses } from "./failureCause.ts";
+import { isSource } from "../../components/sources/sourceKinds.ts";
 
 /** A stage, the rollback, or the cleanup after the last stage. */
 export type RunStage = Stage | "rollback" | "cleanup";
@@ -137,7 +138,7 @@ export async function runStages(
     ...REHEARSED_METHODS[how.method].killedIn,
     ...(how.hardenBy?.["shares"] !== undefined && { harden: "harden-shares" }),
   };
-  const order = stageOrder({ ...how, hasLargeEntry: how.storage === "file" });
+  const order = stageOrder({ ...how, hasLargeEntry: isSource(how.storage) });
   const killsEach = how.kill && how.rollbackHooks === undefined;
   const runs: StageRun[] = [];
   for (const name of order) {
@@ -313,7 +314,7 @@ export function selectRunStage(
 }
 
 /**
- * Returns the value of the config key `cleanup`, which names the volume claim whose file storage is removed.
+ * Returns the value of the config key `cleanup`, which names the volume claim whose old store is removed.
  */
 function cleanupConfig(names: SourceNames): { readonly fileData: string } {
   return { fileData: dataClaim(names) };

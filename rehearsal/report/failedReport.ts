@@ -16,6 +16,7 @@ import type { Claim } from "../claims/claim.ts";
 import { failedByStage, hasPlannedOutages } from "../claims/unnoticedClaim.ts";
 import { stagesClaim } from "../claims/runClaims.ts";
 import { omittedClaims } from "./omittedClaims.ts";
+import { storageName } from "../../components/sources/sourceKinds.ts";
 
 /** The fields of the report that are known when the run begins. */
 export type RunFacts = Pick<
@@ -120,7 +121,7 @@ export function runFacts(
   const target =
     options.endsRolledBack === true ? "Raft and back" : spellCount(finalServers(options), "Raft node");
   return {
-    title: `OpenBao: ${REHEARSED_METHODS[options.method].startsFrom} to ${target}, rehearsal`,
+    title: `OpenBao: ${REHEARSED_METHODS[options.method].startsFrom ?? storageName(options.storage)} to ${target}, rehearsal`,
     startedAt,
     keys: options.keys,
     seed: options.seed,

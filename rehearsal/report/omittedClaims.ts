@@ -1,4 +1,5 @@
 import type { RehearsalOptions } from "../options/options.ts";
+import { isSource } from "../../components/sources/sourceKinds.ts";
 
 /**
  * Lists the checks that this rehearsal skips, compared with a default rehearsal on the cluster that the
@@ -16,6 +17,6 @@ export function omittedClaims({
     "that no key or token is in the API server's audit log",
     "that the alerts are installed",
     externalSecrets,
-    ...(storage === "file" ? ["that the old file storage is unchanged and fenced"] : []),
+    ...(isSource(storage) ? ["that the old store is unchanged and fenced"] : []),
   ];
 }

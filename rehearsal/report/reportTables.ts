@@ -147,7 +147,7 @@ export function reportTables(report: RunReport): ReportTable[] {
     {
       title: "Data copied",
       about:
-        "The manifest lists a hash of each encrypted storage entry. Its digest is the same for the file storage and the Raft store.",
+        "The manifest lists a hash of each encrypted storage entry. Its digest is the same for the old store and the Raft store.",
       head: ["Measure", "Value"],
       numbers: [1],
       rows: [

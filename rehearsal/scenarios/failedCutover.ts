@@ -85,9 +85,9 @@ export async function failCutover(
     const { checked, lost, wrong } = await verifyAcknowledged(bao, token, load);
     const outage = (longestOutage(load, beganMs).lengthMs / 1000).toFixed(1);
     return {
-      claim: "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+      claim: "--undo-on-failure returned a failed cutover to the old storage, with every acknowledged write",
       ofContent: true,
-      holds: code !== 0 && storageType === "file" && checked > 0 && lost.length + wrong.length === 0,
+      holds: code !== 0 && storageType === options.storage && checked > 0 && lost.length + wrong.length === 0,
       seen: `exit code ${code}; ${checked} checked on storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; no write for ${outage} s`,
     };
   });

@@ -28,7 +28,7 @@ const NAMESPACE = "team-on-raft";
 /** A mount that is created before the migration. */
 const OLD = "made-on-files";
 const DELETED = `${OLD}/deleted-on-raft`;
-/** A secret whose name is valid in Raft, but too long for file storage. */
+/** A secret whose name is valid in Raft, but too long for a file name. */
 const TOO_LONG_NAME = `${OLD}/${"n".repeat(250)}`;
 const VALUE = { word: "kept" };
 
@@ -101,7 +101,7 @@ export class KeepingRollback implements RollbackHooks {
             checked > 0 &&
             lost.length + wrong.length === 0 &&
             members === 1 &&
-            storageType === (this.rollbackMode === "one-node" ? "raft" : "file"),
+            storageType === (this.rollbackMode === "one-node" ? "raft" : this.run.options.storage),
           seen: `${checked} checked on ${members} server with storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; ${pause}`,
         },
         ...(await ledgerClaims(root, load, "after the rollback")),
@@ -130,7 +130,7 @@ export class KeepingRollback implements RollbackHooks {
     const named = /entry [0-9a-f]{8}: a segment of the entry's path is too long/.exec(why)?.[0];
     return {
       claim:
-        "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only",
+        "an entry whose name is too long for the old storage is refused before any server stops, and is reported by its id only",
       holds: code !== 0 && named !== undefined && !touched && !output.includes("n".repeat(250)),
       seen: named ?? why,
     };

@@ -76,7 +76,7 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
   const { keys, seed, namespaces, seal, token, names } = options;
   const content = { keys, seed, namespaces };
   const throwAway = options.context === undefined;
-  // The other migration methods do not read the files of a file storage, so they cannot mistake the user's for them.
+  // The other migration methods do not read the files of the old store, so they cannot mistake the user's for them.
   const untidy = REHEARSED_METHODS[options.method].copiesEntries;
   const outside = await installSource({
     ...content,

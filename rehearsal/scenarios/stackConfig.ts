@@ -80,14 +80,14 @@ export async function stackConfig(
 }
 
 /**
- * Adds the waiver with which the user of a source on Raft confirms that its transit keys are stored. That is true here,
- * because the rehearsal's clients provoke no loss on such a source.
+ * Adds the waiver with which the user of a source on Raft or PebbleDB confirms that its transit keys are stored. That is true
+ * here, because the rehearsal's clients provoke no loss on such a source.
  */
 export function waiveTransitCache(
   { storage }: Pick<RehearsalOptions, "storage">,
   waivers: MigrationConfig["waivers"] = [],
 ): Partial<Pick<MigrationConfig, "waivers">> {
-  if (storage !== "raft" || waivers.some(({ check }) => check === TRANSIT_CACHE_CHECK)) return {};
+  if (storage === "file" || waivers.some(({ check }) => check === TRANSIT_CACHE_CHECK)) return {};
   const expires = new Date(Date.now() + 7 * 86_400_000).toISOString().slice(0, 10);
   return {
     waivers: [...waivers, { check: TRANSIT_CACHE_CHECK, reason: "The transit keys are stored", expires }],

@@ -40,6 +40,7 @@ import { enableApiAuditDevice } from "./apiAuditDevice.ts";
 import { firstDataVolume, writeUserFiles } from "./userFiles.ts";
 import { upgradeSource } from "./upgradeSource.ts";
 import { usesDelivery } from "../../components/config/deliveryConfig.ts";
+import { storageName } from "../../components/sources/sourceKinds.ts";
 
 /** The namespace annotation that records which content a completed installation loaded. */
 const CONTENT_ANNOTATION = "openbao-raft-migration/content";
@@ -59,7 +60,7 @@ export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
   /** Applies the chart if there is no HelmRelease. By default Helm installs this project's stand-in chart. */
   readonly apply?: ApplyChart;
   /**
-   * Whether to add a secret that file storage accepts but that exceeds Raft's default maximum entry size
+   * Whether to add a secret that the old store accepts but that exceeds Raft's default maximum entry size
    * (F21). @default false
    */
   readonly overLimit?: boolean;
@@ -216,7 +217,7 @@ function describeVariant(variant: SourceOptions): string[] {
   const { storage, mode, seal, hook, token, elsewhere, around, tls, smallVolumes, randomIds } = variant;
   const { openbao, chart, values, probe, names = PLATFORM_NAMES } = variant;
   return [
-    ...(storage === "raft" ? ["on Raft"] : []),
+    ...(storage === undefined || storage === "file" ? [] : [`on ${storageName(storage)}`]),
     ...(mode === undefined ? [] : [`mode ${mode}`]),
     ...(seal === undefined ? [] : [`seal ${sealText(seal)}`]),
     ...(hook === undefined ? [] : [`hook ${hook}`]),

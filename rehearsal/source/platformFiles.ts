@@ -5,7 +5,7 @@ import type { HelmReleaseRef, ReleaseName } from "../../components/release/relea
 import { helmReleaseEdit } from "../../components/checkout/helmReleaseEdit.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import { SMALL_STORAGE_CLASS } from "../cluster/layout.ts";
-import { PLATFORM_NAMES, type PROBES, type SourceNames } from "../objects/names.ts";
+import { PLATFORM_NAMES, type PROBES, type SourceNames, PEBBLEDB_FOLDER } from "../objects/names.ts";
 import { CHART_AROUND } from "./sourceChart.ts";
 import type { ChartMode } from "../options/options.ts";
 import { isAutoUnseal, ONE_KEY, type UnsealSetup } from "../options/seal.ts";
@@ -132,10 +132,10 @@ export function sourceRelease({
  * comes from the Flux variable `openbao_replicas`.
  */
 export function releaseText(text: string, variant: SourceVariant): string {
-  const { storage, tls, smallVolumes, openbao, chart, values, names = PLATFORM_NAMES } = variant;
+  const { storage = "file", tls, smallVolumes, openbao, chart, values, names = PLATFORM_NAMES } = variant;
   const opened = withSeal(withPods(text, variant), variant);
   const placed = tls === true ? withTls(opened, names, "openbao") : opened;
-  const document = parseDocument(storage === "raft" ? onRaft(placed, variant) : placed);
+  const document = parseDocument(ON_STORAGE[storage](placed, variant));
   const server = ["spec", "values", "server"];
   for (const volume of smallVolumes === true ? ["dataStorage", "auditStorage"] : [])
     document.setIn([...server, volume, "storageClass"], SMALL_STORAGE_CLASS);
@@ -144,6 +144,25 @@ export function releaseText(text: string, variant: SourceVariant): string {
   if (chart !== undefined) document.setIn(["spec", "chart", "spec", "version"], chart);
   if (values !== undefined) mergeValuesAt(document, ["spec", "values"], values);
   if (variant.around === true) useUmbrellaChart(document);
+  return document.toString({ lineWidth: 0 });
+}
+
+const ON_STORAGE: Readonly<Record<SourceStorageKind, (text: string, variant: SourceVariant) => string>> = {
+  file: (text) => text,
+  pebbledb: onPebbleDb,
+  raft: onRaft,
+};
+
+function onPebbleDb(text: string): string {
+  const document = parseDocument(text.replace("one node on file storage", "one node on PebbleDB"));
+  const path = ["spec", "values", "server", "standalone", "config"];
+  const onFiles = String(document.getIn(path));
+  const config = onFiles.replace(
+    /storage "file"( \{\s+path = "[^"]+)/,
+    `storage "pebbledb"$1/${PEBBLEDB_FOLDER}`,
+  );
+  if (config === onFiles) throw new Error("the platform's config has no file storage: this is a bug");
+  document.setIn(path, config);
   return document.toString({ lineWidth: 0 });
 }
 

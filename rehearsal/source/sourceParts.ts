@@ -51,10 +51,13 @@ export function sourceParts(
   const openbao = find("--openbao", options.openbao);
   if (storage === "file" && compareVersions(openbao.version, "2.7") >= 0) {
     throw new Error(
-      `--openbao ${options.openbao}: OpenBao has no file storage since 2.7; expected 2.4 to 2.6, or a source on Raft (--carry none or restore)`,
+      `--openbao ${options.openbao}: OpenBao has no file storage since 2.7; expected 2.4 to 2.6, or a source on PebbleDB (--storage pebbledb) or on Raft (--carry none or restore)`,
     );
   }
   const madeBy = options.history === "upgraded" ? find("--made-by", options.madeBy) : undefined;
+  const oldest = (madeBy ?? openbao).version;
+  if (storage === "pebbledb" && compareVersions(oldest, "2.7") < 0)
+    throw new Error(`--storage pebbledb: OpenBao ${oldest} has no PebbleDB; expected 2.7 or later`);
   if (madeBy !== undefined && compareVersions(madeBy.version, openbao.version) >= 0) {
     throw new Error(
       `--history upgraded: the storage would be created by OpenBao ${madeBy.version} and then upgraded to ${openbao.version}, which is not newer. Give the older version with --made-by, and the newer one with --openbao`,

@@ -1,4 +1,4 @@
-// The files that an administrator has left on the source server's data volume, beside the file storage. The scripts
+// The files that an administrator has left on the source server's data volume, beside the store. The scripts
 // run in the server's pod, and use only programs that the UBI image has too, so neither find nor tar.
 import { gzipSync } from "node:zlib";
 import type { KubeClient } from "../../components/cluster/kubeClient.ts";

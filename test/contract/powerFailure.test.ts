@@ -3,7 +3,6 @@
 // each of these disks.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
@@ -24,9 +23,10 @@ import {
   type Entries,
   type Job,
 } from "../support/jobScripts/fakeVolume.ts";
-import { distinct, putState } from "../support/jobScripts/killedJob.ts";
+import { putState } from "../support/jobScripts/killedJob.ts";
 import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk.ts";
 import { tempFolder } from "../support/tempFolder.ts";
+import { recordFailures, type Checks, checkEachDisk } from "../support/jobScripts/powerFailures.ts";
 
 /** What the old server acknowledged just before its stop: a new entry in a new folder, and an overwritten one. */
 const LAST_WRITES: Entries = { "logical/m1/new/_last": entry("last"), "logical/m1/_one": entry("changed") };
@@ -65,35 +65,9 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
   });
   afterEach(() => disk.unmount());
 
-  /**
-   * Runs the Job, and returns each distinct disk that a power failure could leave, in order. `unsynced` has
-   * the old server's writes that are only in the page cache.
-   */
-  function failuresDuring(job: Job, unsynced: Entries = {}): string[] {
-    disk.sync();
-    volume.write(unsynced);
-    const { code, output } = volume.job(job, STORING_BAO, { fakes: disk.recordingTools() });
-    assert.equal(code, 0, output);
-    // The recording tools need the disk, so the scripts that run after the power failure must not find them.
-    rmSync(join(volume.dir, "bin"), { recursive: true });
-    const states = disk.cutPower();
-    assert.ok(states.length > 1, "no power failure was recorded");
-    return [...distinct(states.slice(0, -1)), states.at(-1)!];
-  }
-
-  /** Runs each check on its own copy of each disk. */
-  function onEach(states: readonly string[], checks: Readonly<Record<string, () => void>>): void {
-    for (const [at, state] of states.entries())
-      for (const [name, check] of Object.entries(checks)) {
-        putState(volume, state);
-        try {
-          check();
-        } catch (error) {
-          const where = `power failure ${at + 1} of ${states.length}, then ${name}`;
-          throw new Error(`${where}: ${(error as Error).message}`, { cause: error });
-        }
-      }
-  }
+  const failuresDuring = (job: Job, unsynced: Entries = {}) =>
+    recordFailures(volume, disk, job, () => volume.write(unsynced));
+  const onEach = (states: readonly string[], checks: Checks) => checkEachDisk(volume, states, checks);
 
   function assertRollback(job: Job, wanted: Entries): void {
     volume.complete(job);

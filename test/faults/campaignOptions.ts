@@ -12,6 +12,7 @@ export const USAGE = `npm run faults -- --runs N --seed S [options]
   --keys N          number of secrets (default 50)
   --pairs           break two things in each stage
   --carry METHOD    test another migration method; a reseed also takes --storage file and --sops
+  --storage pebbledb  migrate from PebbleDB, with the test build of OpenBao 2.7
   --rollback STAGE  go to that stage and roll back, before the faults
   --cleanup         remove the old store at the end
   --until STAGE     end after that stage

@@ -21,6 +21,7 @@ import { faultMatrix } from "./coverageDoc.ts";
 import { faultRun, type FaultRunOptions, type FaultRunResult } from "./faultRun.ts";
 import { summaryOf, type NumberedRun } from "./summary.ts";
 import { runCommand } from "../../rehearsal/tools/runCommand.ts";
+import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild.ts";
 
 const started = Date.now();
 
@@ -30,7 +31,7 @@ function log(line: string): void {
 
 async function campaign(what: Campaign): Promise<number> {
   await ensureTools(log);
-  await up(log);
+  await up(log, what.path.storage === "pebbledb" ? [{ version: TEST_BUILD_VERSION }] : undefined);
   process.env["KUBECONFIG"] = kubeconfigPath();
   const config = loadKubeConfig();
   const kube = kubeClient(config);

@@ -22,7 +22,7 @@ import { PLATFORM_NAMES, podsOf } from "../../rehearsal/objects/names.ts";
 import { finalServers } from "../../rehearsal/options/lastStage.ts";
 import { installReseedJob } from "../../rehearsal/source/reseedJob.ts";
 import { ONE_KEY, isAutoUnseal } from "../../rehearsal/options/seal.ts";
-import { stackConfig } from "../../rehearsal/scenarios/stackConfig.ts";
+import { stackConfig, waiveTransitCache } from "../../rehearsal/scenarios/stackConfig.ts";
 import { runnerKubeconfig } from "../../rehearsal/scenarios/runnerKubeconfig.ts";
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces.ts";
 import { loudEnv, watchLeaks } from "../support/leaks/leakWatch.ts";
@@ -38,6 +38,7 @@ import { killAtEveryCall } from "./everyCall.ts";
 import { pastGate, runFaultedStage, type FaultedStage } from "./faultedStage.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import { serverLog } from "../../rehearsal/cluster/servers.ts";
+import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild.ts";
 
 /** Writes are spaced out, because every inventory and the final comparison read each acknowledged write. */
 const WRITE_EVERY_MS = 200;
@@ -150,6 +151,7 @@ async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promis
   const source: SourceVariant = {
     delivery: "flux",
     storage,
+    ...(storage === "pebbledb" && { openbao: TEST_BUILD_VERSION }),
     seal,
     smallVolumes: options.smallVolumes === true,
     ...(!isAutoUnseal(seal) && { hook: HOOK }),
@@ -170,6 +172,7 @@ async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promis
   await makePlatformCheckout(checkout, source);
   const config = {
     ...(await stackConfig({ ...others, sops, seal, tls: false }, runDir, checkout, samples, log)),
+    ...(storage === "pebbledb" && waiveTransitCache({ storage })),
     podTimeoutSeconds: POD_TIMEOUT_SECONDS,
   };
   return new PulumiStack({ runDir, kubeconfig, config, env: loudEnv(watchedFolder(runDir)), log });

@@ -2,9 +2,14 @@ import { METHOD_NAMES, type MethodName } from "../../components/config/migration
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema.ts";
 import { LAST_STAGES } from "../../rehearsal/options/lastStage.ts";
 import type { RunStage } from "../../rehearsal/pulumi/runStages.ts";
-import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod.ts";
+import {
+  REHEARSED_METHODS,
+  type SourceStorageKind,
+  SOURCE_STORAGES,
+} from "../../rehearsal/options/rehearsedMethod.ts";
 import { sealProblems } from "../../rehearsal/options/optionRules.ts";
 import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/seal.ts";
+import { isSource } from "../../components/sources/sourceKinds.ts";
 
 /** Every run stage that a fault can be in. */
 export const RUN_STAGES: readonly RunStage[] = [...MIGRATION_STAGES, "rollback", "cleanup"];
@@ -13,13 +18,13 @@ export const RUN_STAGES: readonly RunStage[] = [...MIGRATION_STAGES, "rollback",
 export interface MovePath {
   /** The migration method. @default migrate */
   readonly method: MethodName;
-  /** The source's storage. @default Raft with one node for all methods except migrate */
-  readonly storage?: "file";
+  /** The source's storage. @default file storage for the method migrate, and one Raft node for all others */
+  readonly storage?: SourceStorageKind;
   /** Keeps the new keys of a reseed in Git, encrypted with the real sops. */
   readonly sops?: boolean;
   /** Migrates to this stage without a fault, rolls back, and migrates again. @default no rollback */
   readonly rollback?: Stage;
-  /** After stage land, removes the old file storage. */
+  /** After stage land, removes the old store. */
   readonly cleanup: boolean;
   /** The source's seal. @default one key in the key Secret */
   readonly seal?: SourceSeal;
@@ -77,20 +82,23 @@ export function movePathOf(values: {
     values.rollback === undefined
       ? undefined
       : oneOf("rollback", values.rollback, MIGRATION_STAGES.slice(0, -1));
-  const { makesNewKeys, copiesEntries } = REHEARSED_METHODS[method];
+  const { makesNewKeys, copiesEntries, storages } = REHEARSED_METHODS[method];
   const { cleanup, sops, "at-once": atOnce } = values;
-  const storage = values.storage === undefined ? undefined : oneOf("storage", values.storage, ["file"]);
-  if (storage !== undefined && !makesNewKeys)
-    throw new Error(`--storage ${storage} with --carry ${method}: it is for a reseed; leave it out`);
+  const storage =
+    values.storage === undefined ? undefined : oneOf("storage", values.storage, SOURCE_STORAGES);
+  if (storage !== undefined && !storages.includes(storage))
+    throw new Error(
+      `--storage ${storage} with --carry ${method}: this method starts from ${storages.join(" or ")}; leave it out`,
+    );
   if (sops && !makesNewKeys)
     throw new Error(`--sops with --carry ${method}: only a reseed makes new keys; leave one of the two out`);
   if (!copiesEntries && cleanup)
     throw new Error(
       `--carry ${method} with --cleanup: only carry migrate keeps a copy to remove; leave one of the two out`,
     );
-  if (!copiesEntries && rollback !== undefined && storage === undefined)
+  if (!copiesEntries && rollback !== undefined && !isSource(storage))
     throw new Error(
-      `--carry ${method} with --rollback: only a move from the old storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
+      `--carry ${method} with --rollback: only a move from file storage or PebbleDB can be taken back; leave --rollback out, or take --carry reseed --storage file`,
     );
   const until = values.until === undefined ? undefined : oneOf("until", values.until, LAST_STAGES);
   if (until !== undefined && (atOnce || cleanup || !copiesEntries))

@@ -2,7 +2,6 @@ import type { KubeClient } from "../../components/cluster/kubeClient.ts";
 import type { KubeObject } from "../../components/cluster/kubeObject.ts";
 import { claimsOfReseed } from "../../rehearsal/claims/reseedClaims.ts";
 import { cleanupClaims } from "../../rehearsal/claims/cleanupClaims.ts";
-import { fileStorageClaims } from "../../rehearsal/claims/fileStorageClaim.ts";
 import type { LoadLog } from "../../rehearsal/load/loadLog.ts";
 import { outcomeClaims, observeOutcome } from "../../rehearsal/claims/outcome.ts";
 import type { Claim } from "../../rehearsal/claims/claim.ts";
@@ -14,6 +13,7 @@ import type { MovePath } from "./movePath.ts";
 import { untilReady } from "../support/onCluster/podReady.ts";
 import { withServer, clusterIdOf } from "../../rehearsal/cluster/servers.ts";
 import { conceal } from "../../components/openbao/keys/concealed.ts";
+import { oldStoreClaims } from "../../rehearsal/claims/oldStoreClaims.ts";
 
 const SOURCE = { names: PLATFORM_NAMES, tls: false, replicas: 3 };
 
@@ -76,7 +76,7 @@ async function claimsOfMove({
   kube,
   seed,
   keys,
-  path: { method, cleanup, seal, until },
+  path: { method, storage = "file", cleanup, seal, until },
   stack,
   before,
   seen,
@@ -92,10 +92,7 @@ async function claimsOfMove({
   const { evidence } = await stack.outputs();
   const claims = outcomeClaims(outcome, seen, noChange, evidence, method, seal);
   if (!REHEARSED_METHODS[method].copiesEntries) return claims;
-  return [
-    ...claims,
-    ...(cleanup ? await cleanupClaims(kube, SOURCE.names) : await fileStorageClaims(kube, SOURCE.names)),
-  ];
+  return [...claims, ...(await (cleanup ? cleanupClaims : oldStoreClaims)(kube, { ...SOURCE, storage }))];
 }
 
 /** Reports a changed key Secret, except after a reseed, which makes new keys. */

@@ -70,7 +70,7 @@ const moment = fc.record({
 });
 
 /**
- * Returns each delivery with each unseal method. The kinds of StatefulSet take turns, except with `--all`.
+ * Returns each delivery with each unseal method. The kinds of StatefulSet and of old store take turns, except with `--all`.
  */
 function setups(): Setup[] {
   return SETUPS.delivery.flatMap((delivery, row) => {
@@ -79,7 +79,10 @@ function setups(): Setup[] {
     return Array.from({ length: unsealMethods }, (_, column) => {
       const unseal = SETUPS.unseal[(row + column) % SETUPS.unseal.length]!;
       const chosen = IS_ALL ? kinds : [kinds[Math.abs(seed + row + column) % kinds.length]!];
-      return chosen.map((statefulSet) => ({ delivery, unseal, statefulSet }));
+      const sources = IS_ALL ? [false, true] : [(seed + row + column) % 2 === 0];
+      return chosen.flatMap((statefulSet) =>
+        sources.map((onPebbleDb) => ({ delivery, unseal, statefulSet, onPebbleDb })),
+      );
     }).flat();
   });
 }
@@ -91,7 +94,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
   const moments = draw(moment, runs.length * MOMENTS);
 
   for (const [index, run] of runs.entries())
-    it(`if ${RUN_TITLES[run.run]} fails at a random call (delivery: ${run.delivery}, unseal: ${run.unseal}, StatefulSet: ${run.statefulSet})`, async () => {
+    it(`if ${RUN_TITLES[run.run]} fails at a random call (${run.onPebbleDb ? "PebbleDB" : "file storage"}, delivery: ${run.delivery}, unseal: ${run.unseal}, StatefulSet: ${run.statefulSet})`, async () => {
       const calls = await callsOf(run);
       for (const { kind, position, isAtWrite, ...afterwards } of moments.slice(
         index * MOMENTS,

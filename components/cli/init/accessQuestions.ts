@@ -6,6 +6,7 @@ import type { Discovered } from "./discover.ts";
 import { absolutePath } from "./project.ts";
 import { chooseUnsealMethod, type Answers } from "./stackText.ts";
 import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag.ts";
+import { docsPath } from "../../config/commands.ts";
 
 /** How often the user is asked for the path of a file. */
 const TRIES = 3;
@@ -49,17 +50,28 @@ export async function askForKeyFile(found: Discovered, given: Answers, io: Dialo
   throw new Error("Nothing was written, because no usable key file was named.");
 }
 
-export async function askForTokenFile({ keySecret }: Discovered, given: Answers): Promise<Answers> {
-  const hasToken = given.tokenFile !== undefined || given.keyFile?.hasRootToken === true;
-  if (hasToken || keySecret?.rootToken !== undefined || !process.stdin.isTTY) return given;
-  print(
-    [
-      "",
-      ...prose(
-        "The program compares OpenBao's content before and after the migration. For that it needs an OpenBao token that is valid for at least two hours. Save the token in a file outside this folder.",
-      ),
-    ].join("\n"),
+/** Returns true if neither the user's answers nor a Secret provide an OpenBao token. */
+export function lacksToken({ keySecret }: Discovered, given: Answers): boolean {
+  return (
+    given.tokenFile === undefined &&
+    given.keyFile?.hasRootToken !== true &&
+    keySecret?.rootToken === undefined
   );
+}
+
+/** Says how to get the token. A server that has initialised itself has revoked its root token, and has no recovery keys. */
+export function tokenLines({ hasInitializeBlocks }: Discovered): string[] {
+  const logIn = hasInitializeBlocks
+    ? "This server has initialised itself, so it has no root token. Log in as an administrator with the auth method that its initialize blocks have enabled"
+    : "Log in as an administrator";
+  return prose(
+    `The program compares OpenBao's content before and after the migration. For that it needs an OpenBao token that is valid for at least two hours. ${logIn}, create a token with the two commands in ${docsPath("security.md#the-token")}, and save it in a file outside this folder.`,
+  );
+}
+
+export async function askForTokenFile(found: Discovered, given: Answers): Promise<Answers> {
+  if (!lacksToken(found, given) || !process.stdin.isTTY) return given;
+  print(["", ...tokenLines(found)].join("\n"));
   for (let triesLeft = TRIES; triesLeft > 0; triesLeft--) {
     const typed = (await DIALOGUE.ask("Path of the token file (press Enter to set it later): "))?.trim();
     if (!typed) break;

@@ -39,6 +39,7 @@ import { findExternalSecrets } from "./findExternalSecrets.ts";
 import { findMigration, type FoundMigration } from "./findMigration.ts";
 import { readNamespaceUid } from "../../access/provenTarget.ts";
 import { configMapName } from "../../chart/objects.ts";
+import { configBlocks } from "../../openbao/config/configBlocks.ts";
 
 const READ_MS = 10_000;
 
@@ -78,6 +79,8 @@ export interface Discovered extends FoundServer {
    * answer.
    */
   readonly autoUnseal?: string;
+  /** True if the server config has initialize blocks. */
+  readonly hasInitializeBlocks?: boolean;
   readonly keySecret?: LikelyKeySecret;
   /** Some ExternalSecrets that read from this server. A migration that has begun keeps its own list. */
   readonly externalSecrets?: MigrationConfig["externalSecrets"];
@@ -168,6 +171,9 @@ export async function discover(
     ...((await read(() => mixedTls(serverConfig))) && { hasMixedTls: true }),
     ...(seal && { seal }),
     ...(autoUnseal && { autoUnseal }),
+    ...((await read(() => configBlocks(serverConfig, "initialize").length > 0)) && {
+      hasInitializeBlocks: true,
+    }),
     ...(keySecret && { keySecret }),
     ...(externalSecrets.length > 0 && { externalSecrets }),
     diagnosis,

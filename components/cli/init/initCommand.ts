@@ -41,6 +41,8 @@ import {
   mayHaveKeyFile,
   NO_TOKEN_FILE,
   resolveTokenFile,
+  lacksToken,
+  tokenLines,
 } from "./accessQuestions.ts";
 import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack.ts";
 import { acceptsOneNode } from "./roomQuestion.ts";
@@ -219,7 +221,13 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
           : advise("To check the server again:", own("status"))),
       ];
   const hint = !isTTY && mayHaveKeyFile(found, given) ? adviceLines(KEY_FILE_HINT, place) : [];
-  print([...stackAdvice, ...hint, ...(hint.length > 0 ? [""] : []), ...next].join("\n"));
+  // At a terminal, the question for the token file has said this.
+  const token =
+    !isTTY && isHealthy && lacksToken(found, answers)
+      ? [...tokenLines(found), ...advise("Then name that file:", setConfig({ tokenFile: "FILE" }))]
+      : [];
+  const hints = [hint, token].flatMap((lines) => (lines.length > 0 ? [...lines, ""] : []));
+  print([...stackAdvice, ...hints, ...next].join("\n"));
 }
 
 async function askForAnswers(found: Discovered, given: Answers, folder: string): Promise<Answers> {

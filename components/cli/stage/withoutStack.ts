@@ -15,7 +15,7 @@ import { outageGuard } from "../../run/unwatched.ts";
 import { EXIT } from "../../steps/runStep.ts";
 import type { CommandContext, StepRunner } from "../commandContext.ts";
 import { whyUnread } from "../servers/unsealPlan.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 /** Returns the config with the rollback that this run asks for. */
 export function withSettings(
@@ -64,7 +64,8 @@ export function stepsThatEndOutage(
   const leavesRaft = isUndo || (givesUpCutover(facts, config) && hasUnsealFailed(facts, diagnosis));
   const { rollback, outage, isStoppedByRun } = migrationIn(facts);
   // A step that began to stop the server may have changed nothing. The server is then only sealed or restarting.
-  const isSwitched = outage?.of === "cutover" && !isSource(valueOr(facts.renderedStorage, undefined));
+  const isSwitched =
+    outage?.of === "cutover" && !isOldStorage(migrationIn(facts), valueOr(facts.renderedStorage, undefined));
   const isStopped = state === "stopped" && (isStoppedByRun || isSwitched);
   const pod = pod0(facts);
   const isStuck = pod?.node === "" || /Err|Image/.test(pod?.waitingFor ?? "");

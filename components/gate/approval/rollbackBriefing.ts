@@ -11,7 +11,7 @@ import { startDelays } from "../derived/startDelays.ts";
 import { briefingRow, type Briefing } from "./briefingRow.ts";
 import { describeKeyHolderNeed, describeVolumeMove } from "./outageTexts.ts";
 import { formatAge } from "../../run/rollbackRefusals.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 export function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefing {
   const { lastWrittenAt } = migrationIn(state).oldStore;
@@ -35,7 +35,7 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
     ];
     return { lines, question: "Roll back to one node on" };
   }
-  if (lastWrittenAt === undefined || isSource(server0(state)?.seal.storageType)) {
+  if (lastWrittenAt === undefined || isOldStorage(migrationIn(state), server0(state)?.seal.storageType)) {
     const lines = prose(
       "The rollback undoes what the migration has changed so far. The server runs on the old storage, and is not stopped.",
     );

@@ -1,7 +1,12 @@
 // Works out which store has the data. A running server and the journal come first, then what was seen on the volume. Only
 // if the volume could not be searched does the release's history suggest a store.
 import { tagOf } from "../../openbao/imageTag.ts";
-import { lacksFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import {
+  lacksFileStorage,
+  isFileStorage,
+  FILES_AT_ROOT,
+  FILE_STORAGE,
+} from "../../sources/fileStorage/fileStorage.ts";
 import type { SealStatus } from "../../openbao/openBaoStatus.ts";
 import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { valueOr } from "../read/observed.ts";
@@ -12,6 +17,7 @@ import { missedStore, originOf, seenStores } from "./seenStores.ts";
 import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion.ts";
 import { recordsOf } from "../../cluster/stepRecords.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
+import { recordedSource } from "../../run/state/deriveState.ts";
 
 export interface DataPlace {
   /** The storage type. */
@@ -25,17 +31,18 @@ export interface DataPlace {
 export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
   const migration = migrationIn(facts);
   if (hasLanded(facts)) return { type: "raft" };
+  const oldType = (migration.oldStore.source ?? FILES_AT_ROOT).kind.type;
   const answers = Object.values(facts.servers).flatMap((answer) => (answer.known ? answer.value.seal : []));
   const initialised = answers.filter((seal) => seal.initialized);
   const serving = initialised.find((seal) => !isSecondStore(facts, seal));
   if (serving !== undefined) return { type: serving.storageType };
   if (initialised[0] !== undefined) {
     const origin = originOf(facts, initialised[0].storageType);
-    return { type: "file", path: "files" in origin ? origin.files.path : undefined };
+    return "files" in origin ? { type: FILE_STORAGE.type, path: origin.files.path } : { type: oldType };
   }
   // Until its old values are applied, a rollback keeps the server stopped.
   const hasOldValues = valueOr(facts.renderedStorage, "raft") !== "raft";
-  if (hasOldValues && migration.step("rollback-swap").isDone) return { type: "file" };
+  if (hasOldValues && migration.step("rollback-swap").isDone) return { type: oldType };
   if (migration.step("rollback-swap").hasRun) return undefined;
   if (migration.step(facts.method.movedBy ?? "carry").isDone) return { type: "raft" };
   if (seenStores(facts) !== undefined) return missedStore(facts);
@@ -52,7 +59,9 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   if (storageType === "pebbledb") return isBeside;
-  return storageType === "raft" && (isBeside || kind === "unknown") && wasOnSourceAtBackup(migrationIn(facts));
+  return (
+    storageType === "raft" && (isBeside || kind === "unknown") && wasOnSourceAtBackup(migrationIn(facts))
+  );
 }
 
 /** @param isEmpty true if a server answers, and has found no store */
@@ -63,6 +72,7 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
   if (isEmpty) return last;
   if (rendered === "pebbledb") {
     if (podsWithoutPebbleDb(facts).length > 0 || isNextTooOld(facts, rendered)) return last ?? rendered;
+    if (assumed === rendered) return assumed;
     // A server that is merely stopped may have been converted to PebbleDB long ago.
     return neverHadFileStorage(facts) ? last : undefined;
   }
@@ -85,5 +95,7 @@ export function neverHadFileStorage({ revisions }: StatusFacts): boolean {
 /** Returns the storage type that the stack's config expects, or undefined once a step may have changed the storage. */
 export function assumedStore({ method, journal }: StatusFacts): string | undefined {
   const isUntouched = journal.known && !recordsOf(journal.value).step(["stop", "rollback-begin"]).hasRun;
-  return isUntouched && method.sources.length === 1 ? method.sources[0] : undefined;
+  if (!isUntouched) return undefined;
+  if (method.copiesEntries) return (recordedSource(recordsOf(journal.value)) ?? FILES_AT_ROOT).kind.type;
+  return method.sources.length === 1 ? method.sources[0] : undefined;
 }

@@ -29,6 +29,7 @@ import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart.ts";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication.ts";
 import { activePod } from "../read/server/readServers.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 export type { Diagnosis };
 
@@ -79,7 +80,9 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
   const next = nextStartOf(facts);
   const left = isLeftAhead(facts, leader) ? leftValuesAdvice(facts, config.release) : undefined;
   // The steps only ever switch between the old storage and Raft.
-  const isOwnChange = changesStorage(facts) && valueOr(facts.renderedStorage, undefined) !== "pebbledb";
+  const rendered = valueOr(facts.renderedStorage, undefined);
+  const isOwnChange =
+    changesStorage(facts) && (!isSource(rendered) || isOldStorage(migrationIn(facts), rendered));
   if (next.opensStore === false && (left !== undefined || !isOwnChange))
     return {
       state: "breaks-on-restart",
@@ -179,7 +182,7 @@ export function needsKeyBeforeRun(facts: StatusFacts): boolean {
     return outage !== undefined && (isUntouched || migration.rollback.mode === "one-node");
   const { startsEmpty, fromSnapshotFile } = facts.method;
   const isOldRaftStore = startsEmpty && !fromSnapshotFile && !migration.step("stop").hasPassed;
-  return isOldRaftStore || isSource(storage);
+  return isOldRaftStore || isOldStorage(migration, storage);
 }
 
 /**

@@ -10,12 +10,13 @@ import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { Finding } from "./finding.ts";
 import { ACTIVE_LABEL } from "../../chart/objects.ts";
 import { isServerExposed } from "../derived/exposedServer.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 /** Returns true if the server config selects Raft although `pod` runs on the old storage. */
 function isAheadOf(facts: StatusFacts, pod: string): boolean {
   const answer = facts.servers[pod];
-  const isOnOldStore = answer?.known === true && isSource(answer.value.seal.storageType);
+  const isOnOldStore =
+    answer?.known === true && isOldStorage(migrationIn(facts), answer.value.seal.storageType);
   return isOnOldStore && valueOr(facts.renderedStorage, undefined) === "raft";
 }
 

@@ -14,7 +14,7 @@ import { diagnosePod } from "./podDiagnosis.ts";
 import { mayReplace, replace } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
 import { isOfStage } from "../../run/state/deriveState.ts";
-import { isSource, classifyStorage } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 /** Returns true if this program has put the data on Raft, and no rollback has begun. */
 export function needsRaftValues(facts: StatusFacts): boolean {
@@ -62,7 +62,7 @@ export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosi
         ? `${name} will not open the store after its next restart`
         : first.seal.sealed
           ? `${name} has started on that storage`
-          : isSource(running)
+          : isOldStorage(migrationIn(facts), running)
             ? `${name} serves OUT-OF-DATE secrets from that storage`
             : `${name} serves a NEW store there, without your secrets`;
   const isReverted = rendered === "raft" && pod !== undefined && mayReplace(facts, pod);
@@ -81,7 +81,7 @@ export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosi
       : `${lastChange(facts, config)}. That applied the old Helm ${values}, and ${lacksFollowers ? `left 1 of ${amount(voters, "Raft voter")}` : effect}`,
     warning: `The data on Raft is intact. ${running === "raft" ? "Do not restart a pod" : `Do not unseal or initialise ${name} while it runs on the wrong storage`}.`,
     evidence:
-      first?.seal.initialized === true && classifyStorage(running) === "foreign"
+      first?.seal.initialized === true && running !== "raft" && !isOldStorage(migrationIn(facts), running)
         ? [
             "Somebody has initialised that other store. Only the original keys unseal the data on Raft, and anything that clients have written since then is only in the other store.",
           ]

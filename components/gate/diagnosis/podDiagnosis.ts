@@ -127,7 +127,7 @@ function missingPod(facts: StatusFacts, config: MigrationConfig, name: string): 
 
 function scaleUp(facts: StatusFacts, { release, replicas }: MigrationConfig): RemedyPart[] {
   const storage = valueOr(facts.renderedStorage, undefined);
-  const count = isSource(storage) || storage === "pebbledb" ? 1 : hasLanded(facts) ? replicas : undefined;
+  const count = isSource(storage) ? 1 : hasLanded(facts) ? replicas : undefined;
   return (nextStartOf(facts).opensStore === true || mayStartEmpty(facts)) && count !== undefined
     ? [
         "If nobody needs it stopped, start it:",

@@ -18,15 +18,11 @@ export function withRefusal(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis
   return refusal === undefined ? diagnosis : { ...diagnosis, refusal };
 }
 
-/**
- * Returns the storage of a server that is down or empty, if its config shows that. An update of the chart can select PebbleDB
- * by accident, so that counts only if such a store was seen on the volume.
- */
+/** Returns the storage of a server that is down or empty, if its config shows one that no chart selects by default. */
 function configuredSource(facts: StatusFacts): Pick<SealStatus, "storageType" | "version"> | undefined {
   const storageType = valueOr(facts.renderedStorage, undefined);
-  const place = dataPlaceOf(facts);
-  const isMeant = storageType === "postgresql" || (storageType === "pebbledb" && place?.path !== undefined);
-  return isMeant && (place?.type ?? storageType) === storageType ? { storageType, version: "" } : undefined;
+  const isMeant = storageType === "postgresql" && (dataPlaceOf(facts)?.type ?? storageType) === storageType;
+  return isMeant ? { storageType, version: "" } : undefined;
 }
 
 /** Returns what the user is told about a refused server, or undefined if the server is not refused. */

@@ -13,7 +13,7 @@ import { activePod } from "../read/server/readServers.ts";
 import type { Finding } from "./finding.ts";
 import { describeKeyFile } from "../../openbao/keys/keyFile.ts";
 import { migrationIn } from "../derived/progress.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 /** Returns true if the remedy is the command repair, which has to come before any stage or rollback. */
 export function needsRepair({ remedy }: Finding): boolean {
@@ -56,7 +56,8 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
     const { initialized, sealed, threshold, progress, recoverySeal, migrating, storageType } =
       answer.value.seal;
     const takesShares = initialized && sealed && threshold > 0 && recoverySeal !== true && migrating !== true;
-    const isAbandoned = storageType === "raft" ? raftIsAbandoned : isSource(storageType) && filesAreAbandoned;
+    const isAbandoned =
+      storageType === "raft" ? raftIsAbandoned : isOldStorage(migration, storageType) && filesAreAbandoned;
     return takesShares && !isAbandoned ? { pod, given: progress, needed: threshold } : [];
   });
 }

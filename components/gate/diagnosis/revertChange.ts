@@ -5,7 +5,7 @@ import { isAtLeast, versionNumbers } from "../../text/version.ts";
 import { helm, own, rollback } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import type { RemedyPart } from "../../config/remedy.ts";
-import { hasFileStorage, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { hasFileStorage, isFileStorage, FILE_STORAGE } from "../../sources/fileStorage/fileStorage.ts";
 import { tagOf } from "../../openbao/imageTag.ts";
 import { valueOr } from "../read/observed.ts";
 import type { ServerRevision } from "../read/server/readRevisions.ts";
@@ -17,7 +17,7 @@ import { deliveryOf } from "../../release/deliveryOf.ts";
 import { undoWhilePaused } from "../deliveries/argocd/pausedApplication.ts";
 import { VALUES } from "../../chart/values.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
-import { migrationIn } from "../derived/progress.ts";
+import { migrationIn, server0 } from "../derived/progress.ts";
 import { keepOldStorage } from "./keepOldStorage.ts";
 import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
@@ -36,7 +36,7 @@ const UNLESS_CONVERTED =
  * Returns the remedy that reverts the change. The remedy restarts no pod: the next diagnosis decides on that,
  * once it sees the reverted state.
  * @param facts undefined to get the general form of the remedy, which the manual prints
- * @param selectsRaft true if the release's values select Raft for a server on file storage. The ConfigMap does not
+ * @param selectsRaft true if the release's values select Raft for a server on the old storage. The ConfigMap does not
  * show that after a failed upgrade.
  */
 export function revertChange(
@@ -84,7 +84,7 @@ function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean)
   const mayBeShared = userAppliesValues || migrationIn(facts).phase.name === "preparing";
   if (!(rendersRaft || selectsRaft) || !mayBeShared)
     return broken === undefined ? revertLast(config) : revertTo(facts, config, broken);
-  const target = lastWorking(facts, "file");
+  const target = lastWorking(facts, broken?.store ?? server0(facts)?.seal.storageType ?? FILE_STORAGE.type);
   const pins = broken?.isUpdate === true ? versionsToPin(facts, config, target) : undefined;
   if (upgradedRelease === undefined) return keepOldStorage(config, [], pins);
   const withoutRevision = hasReadHistory(facts)

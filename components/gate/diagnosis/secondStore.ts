@@ -1,7 +1,8 @@
 // Diagnoses a second store. When the server config is switched to PebbleDB or Raft, the server starts empty
 // next to the old file storage, and a person or a tool may then initialise that empty store. It may also find an incomplete copy there.
+import { posix } from "node:path";
 import { clean } from "../../text/text.ts";
-import { docsPath, setConfig } from "../../config/commands.ts";
+import { docsPath, setConfig, kubectl } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { newestProof } from "../../openbao/keys/unsealMethod.ts";
 import { valueOr } from "../read/observed.ts";
@@ -12,7 +13,8 @@ import { mayReplace, replace } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
 import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores.ts";
 import { pod0, server0, recordsIn } from "../derived/progress.ts";
-import { storageName } from "../../sources/sourceKinds.ts";
+import { storageName, isSource } from "../../sources/sourceKinds.ts";
+import { OUTDATED_MARK } from "../../server/volumeStores.ts";
 
 const DETAILS = "troubleshooting.md#the-empty-server-was-initialised";
 
@@ -28,8 +30,7 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
   const { sealed, storageType } = answer.value.seal;
   const type = storageName(storageType);
   const origin = originOf(facts, storageType);
-  const files =
-    "files" in origin ? describeStore(origin.files) : "the file storage that stage backup has found";
+  const files = "files" in origin ? describeStore(origin.files) : "the store that stage backup has found";
   const keep = "Do not delete the volume claim or any key, and do not initialise again.";
   const isCopy = "copy" in origin;
   const [relation, state] = relationOf(origin, files);
@@ -41,13 +42,19 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
     warning: `${state} ${keep}`,
     evidence: isCopy ? [] : unsealKeyAdvice(facts),
     remedy: [
-      `If this server has all the secrets that you need, keep it. Otherwise return to the file storage. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isCopy ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(isCopy ? STORES_PAGE : DETAILS)} has the details.`,
+      `If this server has all the secrets that you need, keep it. Otherwise return to ${"files" in origin ? "the file storage" : "the earlier store"}. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isCopy ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(isCopy ? STORES_PAGE : DETAILS)} has the details.`,
       ...(isCopy ? [] : ["If a Secret holds your keys, save the new ones, and put the old ones back."]),
       ...(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config)),
       ...(storageType === "raft"
         ? [
             "Only if you have read your secrets from this server, and keep it, select the method for Raft:",
             setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
+          ]
+        : []),
+      ...(isSource(storageType) && "files" in origin
+        ? [
+            "Only if you have read your newest secrets from this server, and want to migrate it, mark the files as outdated. That deletes nothing:",
+            kubectl(["exec", pod.name, "--", "touch", posix.join(origin.files.path, OUTDATED_MARK)]),
           ]
         : []),
     ],
@@ -72,7 +79,7 @@ function relationOf({ kind }: Origin, files: string): [relation: string, state: 
       : `This program cannot tell whether this store is a copy of ${files}.`;
   return [
     `that somebody has initialised beside ${files}`,
-    `${comparison} Your earlier secrets are intact in that file storage.`,
+    `${comparison} Your earlier secrets are intact in that store.`,
   ];
 }
 

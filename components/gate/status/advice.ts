@@ -218,7 +218,7 @@ function afterMigration(facts: StatusFacts, config: MigrationConfig): Advice {
   };
 }
 
-/** Old Helm values cannot start a fenced file storage. So if that storage serves, somebody has chosen to give up Raft. */
+/** Old Helm values cannot start a fenced store. So if that store serves, somebody has chosen to give up Raft. */
 function afterRollbackByHand(facts: StatusFacts, { state }: Diagnosis): Advice {
   const wasFenced = migrationIn(facts).step("fence-file-storage").isDone;
   const servesAlone = state === "available" && valueOr(facts.pods, []).length === 1;

@@ -12,8 +12,8 @@ export interface Edit {
 /** Returns an edit that sets an attribute of a block to a text. */
 export function attributeEdit(source: string, block: ConfigBlock, key: string, value: string): Edit {
   const [old] = itemsNamed(source, block.body!.items, key);
-  if (old !== undefined) return { start: old.value.start, end: old.value.end, text: `"${value}"` };
-  return appendToBlock(source, block.body!, [`${key} = "${value}"`]);
+  if (old !== undefined) return { start: old.value.start, end: old.value.end, text: quoteHcl(value) };
+  return appendToBlock(source, block.body!, [`${key} = ${quoteHcl(value)}`]);
 }
 
 /**

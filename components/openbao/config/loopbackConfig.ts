@@ -19,8 +19,8 @@ export interface TrialServer extends LoopbackOptions {
   readonly maxEntryBytes: number;
   /** Enables the raw storage endpoint (sys/raw). */
   readonly rawStorage: boolean;
-  /** True if `path` contains file storage instead of Raft data. @default false */
-  readonly isOnFiles?: boolean;
+  /** The storage type of the store in `path`, if that is not Raft. */
+  readonly oldStorage?: string;
   /** True if the Job has downloaded the declared plugins, so that the server must not try that again. @default false */
   readonly hasPlugins?: boolean;
 }
@@ -30,7 +30,7 @@ export interface TrialServer extends LoopbackOptions {
  * other machines, write where the real server writes, or are set by this program.
  */
 const NOT_INHERITED_BY_TRIAL =
-  /^(listener|storage|backend|ha_storage|service_registration|telemetry|audit|api_addr|cluster_addr|pid_file|log_.*|disable_clustering|raw_storage_endpoint|cache_size|disable_cache)$/;
+  /^(listener|storage|backend|ha_storage|service_registration|telemetry|audit|initialize|api_addr|cluster_addr|pid_file|log_.*|disable_clustering|raw_storage_endpoint|cache_size|disable_cache)$/;
 /**
  * The cache size, in entries, of the trial migration's server. It can be small because each entry is read
  * only once.
@@ -53,11 +53,11 @@ export function loopbackConfig(source: ServerConfig, options: LoopbackOptions): 
  * @throws ServerConfigError if the source config cannot be parsed
  */
 export function trialConfig(source: ServerConfig, options: TrialServer): string {
-  const { rawStorage, maxEntryBytes, isOnFiles, hasPlugins, path } = options;
+  const { rawStorage, maxEntryBytes, oldStorage, hasPlugins, path } = options;
   const own = {
     // With the default timing, the single node would wait 5 to 10 s before it elects itself.
     ...ownConfig(options, { max_entry_size: String(maxEntryBytes), performance_multiplier: "1" }),
-    ...(isOnFiles === true && { storage: { file: { path } } }),
+    ...(oldStorage !== undefined && { storage: { [oldStorage]: { path } } }),
     cache_size: TRIAL_CACHE,
     ...(rawStorage && { raw_storage_endpoint: true }),
   };

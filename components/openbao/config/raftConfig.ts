@@ -33,8 +33,7 @@ import { DISABLE_STANDBY_READS, DISABLE_STANDBY_READS_LINE, standbyReadsSetting 
  * @throws ServerConfigError if the config cannot be parsed or cannot run on Raft
  */
 export function raftConfig(source: ServerConfig, options: RaftConfigOptions): string | object {
-  const own = options.keepsStore === true ? withoutInitialize(source) : parsedConfig(source);
-  const config = withPodNameInAudit(own, `${options.release}-0`);
+  const config = withPodNameInAudit(withoutInitialize(source), `${options.release}-0`);
   assertRaftCompatible(config);
   refusePlaceholders(config);
   const change = storageChange(config, options);

@@ -3,6 +3,8 @@ import { field, type ConfigBlock, type ServerConfig } from "./configBlocks.ts";
 import { hasStorage } from "./mergedConfig.ts";
 import { joinHosts, joinTargets, leadsToFirst, storageTuning, type RaftConfigOptions } from "./retryJoin.ts";
 import { sourceBlock, serverConfigError, storageBlock } from "./serverConfig.ts";
+import { sourceKind } from "../../sources/sourceKinds.ts";
+import { DATA_PATH } from "../../chart/defaults.ts";
 
 /** The chart replaces this word with the name of the pod. */
 const POD_NAME = "HOSTNAME";
@@ -16,17 +18,17 @@ export interface StorageChange {
 }
 
 /**
- * A block for file storage becomes one for Raft. A block for Raft only gets what it lacks, so a second call changes nothing.
+ * A block for the old storage becomes one for Raft. A block for Raft only gets what it lacks, so a second call changes nothing.
  * @returns undefined if the server is on Raft, and its storage block cannot be edited
  * @throws ServerConfigError if the block cannot be converted
  */
 export function storageChange(config: ServerConfig, options: RaftConfigOptions): StorageChange | undefined {
-  if (options.keepsStore !== true)
-    return {
-      joins: joinTargets(config, options),
-      block: sourceBlock(config),
-      settings: storageTuning(options),
-    };
+  if (options.keepsStore !== true) {
+    const [joins, block] = [joinTargets(config, options), sourceBlock(config)];
+    const mayBeInFolder = sourceKind(block.labels[0]!.toLowerCase())?.isDatabase === true;
+    const path = options.dataPath ?? DATA_PATH;
+    return { joins, block, settings: { ...(mayBeInFolder && { path }), ...storageTuning(options) } };
+  }
   if (!hasEditableStorage(config)) return undefined;
   const block = storageBlock(config);
   const hosts = joinHosts(config);

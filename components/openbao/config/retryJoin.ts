@@ -37,6 +37,8 @@ export interface RaftConfigOptions extends JoinRoute {
    * name
    */
   readonly leaderServerName?: string;
+  /** Where the servers mount their data volume, at whose root Raft keeps its files. @default the chart's DATA_PATH */
+  readonly dataPath?: string;
   /** Leaves out the setting disable_standby_reads (standbyReads.ts). @default false */
   readonly keepsStandbyReads?: boolean;
   /** Adds the setting disable_cache, unless the config has it (cacheSetting.ts). @default false */

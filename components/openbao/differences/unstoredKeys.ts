@@ -1,5 +1,5 @@
-// A Raft leader that runs with the cache may have the only copy of a transit key in its memory. No request lists such a
-// key, so only the user can tell that all keys are stored.
+// A Raft leader or a server on PebbleDB that runs with the cache may have the only copy of a transit key in its memory. No
+// request lists such a key, so only the user can tell that all keys are stored.
 import type { MountSample } from "../../cluster/stepFacts.ts";
 import { booleanAt } from "../../cluster/fields.ts";
 import { bao as baoCommand, docsPath } from "../../config/commands.ts";
@@ -22,7 +22,7 @@ export const STORE_KEYS_FIRST: readonly RemedyPart[] = [
 ];
 
 export function describeCachedKeys(caching: MountSample): string {
-  return `the leader caches the transit keys of ${describeMounts(caching)}, and may have the only copy of one in its memory`;
+  return `the active server caches the transit keys of ${describeMounts(caching)}, and may have the only copy of one in its memory`;
 }
 
 /** The server itself is asked, because its ConfigMap may already have the config for its next start. */

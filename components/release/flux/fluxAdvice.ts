@@ -8,7 +8,7 @@ import { VALUES } from "../../chart/values.ts";
 import { RECONCILE } from "./fluxOwner.ts";
 import { OPERATOR_RECONCILE } from "./resourceSet.ts";
 
-const PATCH_FILE = "file-storage.yaml";
+const PATCH_FILE = "old-storage.yaml";
 
 export const fluxAdvice: DeliveryAdvice = {
   keepValues: "keep these values by merging them into spec.values in the source of the HelmRelease",

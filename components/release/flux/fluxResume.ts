@@ -43,16 +43,8 @@ import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values.
 import { FILE_SERVER_ANNOTATION } from "../oldServer/oldServerRecord.ts";
 import { planOldServer } from "../oldServer/oldServerPlan.ts";
 import { readLiveServer } from "../oldServer/liveServer.ts";
-import {
-  askToKeepPins,
-  ChartHasChanged,
-  hasPins,
-  knownPins,
-  namePins,
-  showPins,
-} from "../oldServer/pins.ts";
+import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../oldServer/pins.ts";
 import { addPins, removePins } from "./fluxPins.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
 
 /**
  * Resumes the HelmRelease and the Kustomization or ResourceSet that applies it. That owner is resumed first, while
@@ -243,7 +235,9 @@ async function ownedDifferences(
  */
 async function keepOldStorage(ctx: StepContext, before: HelmRelease): Promise<void> {
   const { kube, input } = ctx;
-  if (isLanding(ctx) || !isSource((await readLiveServer(kube, input)).storage)) return;
+  if (isLanding(ctx)) return;
+  const { kind, storage } = await readLiveServer(kube, input);
+  if (storage !== kind.type) return;
   const release = await readRelease(kube, input);
   const { chart, pins } = await planOldServer(kube, input, release);
   if (!hasPins(pins)) return;
@@ -272,7 +266,7 @@ async function keepOldStorage(ctx: StepContext, before: HelmRelease): Promise<vo
       isChartInFolder(requireHelmRelease(release))
         ? "In Git, add this to the HelmRelease's spec.values. Then merge the change:"
         : "In Git, give the HelmRelease the exact chart version from before the migration, or add this to its spec.values. Then merge the change:",
-      ...showPins(input, pins),
+      ...showPins(input, pins, kind),
     ],
   );
 }

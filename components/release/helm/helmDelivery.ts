@@ -81,7 +81,7 @@ export const helmDelivery: Delivery = {
 
   async resume(ctx, release) {
     if (!wantsRaft(release))
-      askToKeepPins(ctx, pinsOf(release), "your values file, before your next Helm upgrade");
+      await askToKeepPins(ctx, pinsOf(release), "your values file, before your next Helm upgrade");
     await removePauseSecret(ctx);
   },
 

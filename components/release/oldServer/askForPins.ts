@@ -11,11 +11,12 @@ import { hasPins, pinsOf, showPins } from "./pins.ts";
  */
 export async function askForPins({ kube, input }: StepContext, forAnyChart = false): Promise<RemedyPart[]> {
   const release = await readRelease(kube, input);
+  const plan = await planOldServer(kube, input, release, forAnyChart);
   // The values that this program has pinned are missing from the user's, too.
-  const pins = { ...pinsOf(release), ...(await planOldServer(kube, input, release, forAnyChart)).pins };
+  const pins = { ...pinsOf(release), ...plan.pins };
   if (!hasPins(pins)) return [];
   return [
-    "For the old storage, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:",
-    ...showPins({ ...input, helmRelease: undefined }, pins),
+    `For ${plan.kind.name}, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:`,
+    ...showPins({ ...input, helmRelease: undefined }, pins, plan.kind),
   ];
 }

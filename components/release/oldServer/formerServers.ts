@@ -16,10 +16,10 @@ import { helmRecord, helmRevisions, type HelmRecord } from "../record/helmRecord
 import { objectsOf } from "../record/manifestObjects.ts";
 import { chartValues, wantsRaft, type Release, type ReleaseName } from "../release.ts";
 import { serverAtPause } from "./oldServerRecord.ts";
-import { isAfterFileStorage, serverTag } from "./imageTags.ts";
+import { serverTag } from "./imageTags.ts";
 import { leftToChart } from "./pins.ts";
 import { suppliedServer } from "./suppliedServer.ts";
-import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import type { SourceKind } from "../../sources/sourceKind.ts";
 
 export interface FormerServer {
   /** The Helm value from which the chart renders the server's config. */
@@ -35,10 +35,11 @@ export async function formerServers(
   kube: KubeReader,
   name: ReleaseName,
   release: Release,
+  kind: SourceKind,
 ): Promise<FormerServer[]> {
   return deliveryInfo(name).readsValues
-    ? [...(await recordedServers(kube, name, release)), ...serverAtPause(release)]
-    : [...(await copiedServers(kube, name)), await suppliedServer(kube, name)];
+    ? [...(await recordedServers(kube, name, release, kind)), ...serverAtPause(release)]
+    : [...(await copiedServers(kube, name)), await suppliedServer(kube, name, kind)];
 }
 
 /** Each revision has to be parsed, and Helm can be told to keep all of them. */
@@ -49,6 +50,7 @@ async function recordedServers(
   kube: KubeReader,
   name: ReleaseName,
   release: Release,
+  kind: SourceKind,
 ): Promise<FormerServer[]> {
   const revisions = await helmRevisions(kube, recordedRelease(name, release), true).catch(ifForbidden([]));
   return revisions
@@ -57,7 +59,7 @@ async function recordedServers(
     .filter(({ status }) => ["deployed", "superseded"].includes(status))
     .flatMap((revision) => {
       try {
-        return serverIn(name, helmRecord(revision));
+        return serverIn(name, helmRecord(revision), kind);
       } catch {
         // A damaged record of an old revision must not keep a rollback from ending the outage.
         return [];
@@ -67,7 +69,7 @@ async function recordedServers(
     .toArray();
 }
 
-function serverIn(name: ReleaseName, recorded: HelmRecord): FormerServer[] {
+function serverIn(name: ReleaseName, recorded: HelmRecord, kind: SourceKind): FormerServer[] {
   const values = chartValues(name, recorded.config);
   if (wantsRaft({ values })) return [];
   const objects = objectsOf(recorded.manifest);
@@ -75,8 +77,7 @@ function serverIn(name: ReleaseName, recorded: HelmRecord): FormerServer[] {
     (one) => one.kind === "ConfigMap" && nameOf(one) === configMapName(name.release),
   );
   const tag = serverTag(objects.find((one) => one.kind === "StatefulSet" && nameOf(one) === name.release));
-  if (configMap === undefined || !isFileStorage(renderedStorage(configMap)) || isAfterFileStorage(tag))
-    return [];
+  if (configMap === undefined || renderedStorage(configMap) !== kind.type || kind.isMissingIn(tag)) return [];
   const chart = {
     name: textAt(recorded.chart, "metadata", "name") ?? "",
     version: textAt(recorded.chart, "metadata", "version") ?? "",

@@ -1,8 +1,6 @@
 import { valueIn, VALUES } from "../../chart/values.ts";
 import { at, listAt, textAt } from "../../cluster/fields.ts";
 import { serverContainer } from "../../cluster/serverContainer.ts";
-import { lacksFileStorage } from "../../sources/fileStorage/fileStorage.ts";
-import { versionNumbers } from "../../text/version.ts";
 
 /** Returns the tag of the server's image in a pod or a StatefulSet, as the Helm value has it: with any digest. */
 export function serverTag(object: unknown): string | undefined {
@@ -15,9 +13,4 @@ export function serverTag(object: unknown): string | undefined {
 export function tagInValues(values: unknown): string | undefined {
   const tag = valueIn(values, VALUES.imageTag);
   return typeof tag === "number" ? String(tag) : textAt(tag) || undefined;
-}
-
-/** Returns true if the tag names an OpenBao without file storage. A company may number its builds in another way, such as 2026.4. */
-export function isAfterFileStorage(tag = ""): boolean {
-  return versionNumbers(tag)[0] === 2 && lacksFileStorage(tag);
 }

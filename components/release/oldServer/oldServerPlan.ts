@@ -1,7 +1,7 @@
 // The Helm values from before the migration may leave the server's config and image to the chart. A newer chart then
 // brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
 // which of the two have to be set explicitly so that the release starts the server on its old store.
-import { defaultsToFileStorage, type ChartId } from "../../chart/defaults.ts";
+import type { ChartId } from "../../chart/defaults.ts";
 import { VALUES } from "../../chart/values.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
@@ -13,12 +13,13 @@ import { deliveryInfo } from "../deliveryInfo.ts";
 import { storageTypeIn } from "../liveRelease.ts";
 import { effectiveValues, type Release, type ReleaseName } from "../release.ts";
 import { formerServers, type FormerServer } from "./formerServers.ts";
-import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags.ts";
+import { serverTag, tagInValues } from "./imageTags.ts";
 import { readLiveServer } from "./liveServer.ts";
 import { pinsOf, type Pins } from "./pins.ts";
-import { classifyStorage } from "../../sources/sourceKinds.ts";
+import type { SourceKind } from "../../sources/sourceKind.ts";
 
 export interface OldServerPlan {
+  readonly kind: SourceKind;
   /** Names the chart that the next apply uses, for a message. */
   readonly chart: string;
   /** The values that have to be set. An entry is undefined if the value that the server ran with is not known. */
@@ -36,17 +37,19 @@ export async function planOldServer(
   forAnyChart = false,
 ): Promise<OldServerPlan> {
   const delivery = deliveryInfo(name);
+  const pendingLive = readLiveServer(kube, name);
   const [next, former, live, pod0] = await Promise.all([
     delivery.nextChart(kube, name, release),
-    formerServers(kube, name, release),
-    readLiveServer(kube, name),
+    pendingLive.then(({ kind }) => formerServers(kube, name, release, kind)),
+    pendingLive,
     kube.find<KubeObject>(`${podsPath(name.namespace)}/${name.release}-0`),
   ]);
+  const { kind } = live;
   // What the chart has really rendered counts more than what is known about it.
   const hasFailed = ![undefined, "raft"].includes(live.storage) && live.fault !== undefined;
   const hasGoodDefault = (value: keyof Pins): boolean => {
     if (forAnyChart || hasFailed || next === undefined || value in pinsOf(release)) return false;
-    return next === "unchanged" || defaultsToFileStorage(next) || hasRunWithDefault(next, former, value);
+    return next === "unchanged" || kind.isDefaultOf(next) || hasRunWithDefault(next, former, value);
   };
 
   const values = effectiveValues(release);
@@ -58,16 +61,17 @@ export async function planOldServer(
   const needsConfig =
     config === undefined
       ? isRemoved || !hasGoodDefault(VALUES.standaloneConfig)
-      : classifyStorage(storageTypeIn(config) ?? "raft") === "foreign";
-  const needsTag = tag === undefined ? !hasGoodDefault(VALUES.imageTag) : isAfterFileStorage(tag);
+      : ![kind.type, "raft"].includes(storageTypeIn(config) ?? "raft");
+  const needsTag = tag === undefined ? !hasGoodDefault(VALUES.imageTag) : kind.isMissingIn(tag);
   const knownTags = [live.tag, serverTag(pod0), ...former.map((one) => one.tag)];
   return {
+    kind,
     chart: describeChart(next),
     pins: {
       ...(needsConfig && {
         [VALUES.standaloneConfig]: former.find((one) => one.config)?.config ?? live.fileConfig,
       }),
-      ...(needsTag && { [VALUES.imageTag]: knownTags.find((one) => one && !isAfterFileStorage(one)) }),
+      ...(needsTag && { [VALUES.imageTag]: knownTags.find((one) => one && !kind.isMissingIn(one)) }),
     },
   };
 }

@@ -8,6 +8,8 @@ import { containsCredential } from "../../openbao/config/targetValues.ts";
 import { ownValues, type Release, type ReleaseName } from "../release.ts";
 import { Refused, type StepContext } from "../../run/step.ts";
 import { toYaml } from "../../text/toYaml.ts";
+import type { SourceKind } from "../../sources/sourceKind.ts";
+import { readSourceKind } from "../../run/state/releaseJournal.ts";
 
 export const PINS_ANNOTATION = "openbao-raft-migration/pinned-values";
 
@@ -56,7 +58,7 @@ export function pinnedValues(release: Release): HelmValues {
 }
 
 /** Returns the values for the user to copy, and a sentence for each one that cannot be shown. */
-export function showPins(name: ReleaseName, pins: Pins): RemedyPart[] {
+export function showPins(name: ReleaseName, pins: Pins, kind: SourceKind): RemedyPart[] {
   const { [VALUES.standaloneConfig]: config, ...others } = knownPins(pins);
   const isShown = config !== undefined && !containsCredential(config);
   const shown = { ...others, ...(isShown && { [VALUES.standaloneConfig]: withoutComments(config) }) };
@@ -65,11 +67,11 @@ export function showPins(name: ReleaseName, pins: Pins): RemedyPart[] {
     ...(hasPins(shown) ? [snippetOf(text)] : []),
     ...(VALUES.standaloneConfig in pins && !isShown
       ? [
-          `Write the server's config from before the migration, with storage "file", into ${VALUES.standaloneConfig}. If that was the chart's default, copy it from the values.yaml of the chart that you had then.`,
+          `Write the server's config from before the migration, with storage "${kind.type}", into ${VALUES.standaloneConfig}. If that was the chart's default, copy it from the values.yaml of the chart that you had then.`,
         ]
       : []),
     ...(VALUES.imageTag in pins && pins[VALUES.imageTag] === undefined
-      ? [`${VALUES.imageTag} must be the version from before the migration, which is 2.6 at most.`]
+      ? [`${VALUES.imageTag} must be the version from before the migration, which is ${kind.neededVersion}.`]
       : []),
   ];
 }
@@ -78,10 +80,13 @@ export function showPins(name: ReleaseName, pins: Pins): RemedyPart[] {
  * Tells the user about pinned values that outlast the rollback, because nothing would bring their own values back.
  * @param place where the user keeps the Helm values
  */
-export function askToKeepPins(ctx: StepContext, pins: Pins, place: string): void {
+export async function askToKeepPins(ctx: StepContext, pins: Pins, place: string): Promise<void> {
   if (!hasPins(pins)) return;
   const why = `the rollback has set ${namePins(pins)}, because the server may not start on its old store with the chart's defaults`;
-  ctx.log(`${why}. Add this to ${place}:`, showPins(ctx.input, pins));
+  ctx.log(
+    `${why}. Add this to ${place}:`,
+    showPins(ctx.input, pins, await readSourceKind(ctx.kube, ctx.input)),
+  );
 }
 
 /** Most lines of the chart's default config are examples in comments. */

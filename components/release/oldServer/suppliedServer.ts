@@ -10,7 +10,7 @@ import { storageTypeIn } from "../liveRelease.ts";
 import { PAUSE_SECRET, pauseSecretPath } from "../pause/pauseSecret.ts";
 import type { ReleaseName } from "../release.ts";
 import type { Pins } from "./pins.ts";
-import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import type { SourceKind } from "../../sources/sourceKind.ts";
 
 /** The keys of the pause Secret. Their number is the version of the format. */
 const [CONFIG_KEY, TAG_KEY] = ["former-config-1", "former-tag-1"];
@@ -20,17 +20,18 @@ const PATCH_FILE = "former-server.yaml";
 export async function suppliedServer(
   kube: KubeReader,
   { namespace }: ReleaseName,
+  kind: SourceKind,
 ): Promise<{ config?: string; tag?: string }> {
   const secret = await kube.find(pauseSecretPath(namespace));
   const read = (key: string): string => Buffer.from(textAt(secret, "data", key) ?? "", "base64").toString();
   const [config, tag] = [read(CONFIG_KEY), read(TAG_KEY).trim()];
   return {
-    ...(isFileStorage(storageTypeIn(config)) && { config }),
+    ...(storageTypeIn(config) === kind.type && { config }),
     ...(versionNumbers(tag).length > 1 && { tag }),
   };
 }
 
-export function howToSupply(missing: Pins): RemedyPart[] {
+export function howToSupply(missing: Pins, kind: SourceKind): RemedyPart[] {
   const [needsConfig, needsTag] = [VALUES.standaloneConfig in missing, VALUES.imageTag in missing];
   const lines = [
     "stringData:",
@@ -41,11 +42,11 @@ export function howToSupply(missing: Pins): RemedyPart[] {
     `Argo CD applies no new commit during the pause, so give that to this program. Create the file ${PATCH_FILE}:`,
     snippetOf(lines.join("\n")),
     ...(needsTag
-      ? ["In place of TAG, write the image tag from before the migration, which is 2.6 at most."]
+      ? [`In place of TAG, write the image tag from before the migration, which is ${kind.neededVersion}.`]
       : []),
     ...(needsConfig
       ? [
-          `In place of CONFIG, paste ${VALUES.standaloneConfig} from your Helm values, with every line indented. If they have none, take it from the values.yaml of the version of OpenBao's chart that you had before the migration. It must have storage "file".`,
+          `In place of CONFIG, paste ${VALUES.standaloneConfig} from your Helm values, with every line indented. If they have none, take it from the values.yaml of the version of OpenBao's chart that you had before the migration. It must have storage "${kind.type}".`,
         ]
       : []),
     "Then store it. If this message returns, a value was left out because it does not fit that description:",

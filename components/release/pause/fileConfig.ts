@@ -10,7 +10,8 @@ import { pauseSecretPath, storedIn } from "./pauseSecret.ts";
 import { configMapName } from "../../chart/objects.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
+import { readState } from "../../run/state/readState.ts";
 
 /** The key of the pause Secret that has the ConfigMap's data, as JSON. The number is the version of that format. */
 const FILE_CONFIG_KEY = "file-config-1.json";
@@ -19,9 +20,9 @@ const FILE_CONFIG_KEY = "file-config-1.json";
 const RESTORED_ANNOTATION = "openbao-raft-migration/file-config-restored";
 
 /** Copies the server's ConfigMap into the pause Secret, unless it already selects Raft. */
-export async function keepFileConfig({ kube, input }: StepContext): Promise<void> {
+export async function keepFileConfig({ kube, input, journal }: StepContext): Promise<void> {
   const map = await kube.get(configMapsPath(input.namespace, configMapName(input.release)));
-  if (!isSource(renderedStorage(map))) return;
+  if (!isOldStorage(await readState({ journal }), renderedStorage(map))) return;
   const data = { [FILE_CONFIG_KEY]: Buffer.from(JSON.stringify(at(map, "data"))).toString("base64") };
   await kube.mergePatch(pauseSecretPath(input.namespace), { data });
 }

@@ -26,6 +26,8 @@ import { effectiveValues, wantsRaft, type DesiredValues } from "../release.ts";
 import { renderedConfig, storageTypeIn } from "../liveRelease.ts";
 import { configValue } from "../../openbao/config/configValue.ts";
 import { configMapName } from "../../chart/objects.ts";
+import { ownVolumes } from "../../openbao/config/volumePaths.ts";
+import { DATA_PATH } from "../../chart/defaults.ts";
 
 /**
  * The settings that determine the Raft config, in addition to the live server config. They come from the
@@ -131,8 +133,10 @@ async function chooseOptions(
   const { files } = await readAdditionalConfig(kube, namespace, set);
   const isInFiles = (setting: (text: string) => string): boolean =>
     files.some(({ text = "" }) => setting(text) !== "not-set");
+  const dataPath = ownVolumes(set).find(({ name }) => name === "data")?.at ?? DATA_PATH;
   return {
     ...entryLimit(largestFile),
+    ...(dataPath !== DATA_PATH && { dataPath }),
     keepsStandbyReads: standbyReads || isInFiles(standbyReadsSetting),
     disablesCache: risksTransitKeys && !keepCache && !isInFiles(cacheSetting),
   };

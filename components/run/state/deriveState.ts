@@ -1,5 +1,5 @@
 // Derives the state of a migration (migrationState.ts) from the journal, and from what is known of the cluster.
-import type { Progress } from "./migrationState.ts";
+import { type Progress, isOfSource } from "./migrationState.ts";
 import { isEntryOf, isForward, type JournalEntry, currentEntries } from "../../cluster/journal.ts";
 import type { PodView } from "../../cluster/readWorkload.ts";
 import { STAGES, type Stage } from "../../config/configSchema.ts";
@@ -17,7 +17,9 @@ import { rollbackProgress } from "./rollbackProgress.ts";
 import { lineOf } from "../../cluster/stepIds.ts";
 import { planSteps } from "../plan.ts";
 import type { EveryStep } from "../../cluster/stepFacts.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isSource, sourceKind } from "../../sources/sourceKinds.ts";
+import type { SourceStore } from "../../sources/sourceKind.ts";
+import { FILES_AT_ROOT } from "../../sources/fileStorage/fileStorage.ts";
 
 type Store = { readonly storageType: string; readonly initialized: boolean };
 
@@ -165,13 +167,24 @@ function switchingServer(
   return isPaused === true && (wantedPods ?? 1) <= 1 ? "stopped" : "unguarded";
 }
 
+/** Returns the old store that the journal records last. Releases up to 1.5 knew only file storage, and did not name it. */
+export function recordedSource(records: StepRecords): SourceStore | undefined {
+  const copies = records.step("file-copy");
+  const { type, folder = "" } = copies.starts.at(-1)?.observed.source ?? {};
+  const kind = sourceKind(type);
+  if (kind !== undefined) return { kind, folder };
+  return copies.hasRun || records.step(["stop", "set-aside"]).hasRun ? FILES_AT_ROOT : undefined;
+}
+
 function oldStoreOf(records: StepRecords): OldStore {
   const stop = records.step("stop");
   const stopped = stop.result ?? stop.starts.at(-1);
   // Use the first entry, because a killed attempt may already have changed the server's config by the time of
   // the next entry.
   const from = records.step("set-aside").starts[0]?.observed.storage;
+  const source = recordedSource(records);
   return {
+    ...(source !== undefined && { source }),
     ...(stopped !== undefined && { lastWrittenAt: stopped.time }),
     isReplaced: records.step(["set-aside", "restore", "init"]).hasStarted,
     ...((isSource(from) || from === "raft") && { setAsideFrom: from }),
@@ -206,7 +219,8 @@ function hasDataOnRaft(
 ): boolean {
   const done = (step: string): boolean => entries.some(isEntryOf(step, "done"));
   if (stores.some((store) => isMigrated(method, store, recordsOf(entries)))) return true;
-  const isOnOldStore = stores.some(({ storageType, initialized }) => isSource(storageType) && initialized);
+  const source = entries.some(isEntryOf("pause")) ? recordedSource(recordsOf(entries)) : undefined;
+  const isOnOldStore = stores.some((store) => isOfSource(source, store.storageType) && store.initialized);
   if (isOnOldStore || entries.some(isEntryOf("rollback-swap", "done", "found"))) return false;
   if (isSwitched) return true;
   if (method.movedBy !== undefined) return done(method.movedBy);
@@ -233,7 +247,9 @@ function openOutage(
   { stores = [] }: ClusterFacts,
 ): MigrationState["outage"] {
   const open = entries.slice(entries.findLastIndex(isEntryOf(UNSEAL_STEPS, "done", "found")) + 1);
-  const isOldServerKept = stores.some(({ storageType }) => isSource(storageType)) && !copiesInPod(open);
+  const source = recordedSource(recordsOf(entries));
+  const isOldServerKept =
+    stores.some(({ storageType }) => isOfSource(source, storageType)) && !copiesInPod(open);
   const stops = open.filter(isEntryOf(STOP_STEPS, "act", "done")).filter((stop) => {
     const later = open.slice(open.indexOf(stop) + 1);
     // Step stop may refuse after its Helm values have replaced the pod, so the journal alone does not decide.

@@ -2,8 +2,9 @@
 // identity token shows it. The journal has it so that anybody can restore it after a run has died.
 import { isEntryOf } from "../../cluster/journal.ts";
 import type { Issuers } from "../../openbao/issuer.ts";
-import type { StepRecords } from "../../cluster/stepRecords.ts";
+import { type StepRecords, recordsOf } from "../../cluster/stepRecords.ts";
 import type { MigrationState } from "./migrationState.ts";
+import { recordedSource } from "./deriveState.ts";
 
 interface IssuerRecord {
   /** The issuers of the store that is about to be copied. An empty one has been removed since an earlier record. */
@@ -48,6 +49,11 @@ export function pendingIssuers({ entries }: Pick<MigrationState, "entries">): Pe
       ? (["issuer-record", "restore-issuer"] as const)
       : (["rollback-issuer-record", "rollback-issuer"] as const);
   const last = entries.filter(isEntryOf([record, step], "done")).at(-1);
-  const issuers = last !== undefined && isEntryOf(record)(last) ? last.observed.issuers : undefined;
+  const records = recordsOf(entries);
+  // A new database lacks the issuers from before the cutover. They are the best that is known if Raft could not be asked.
+  const isLost =
+    last === undefined && swap !== undefined && recordedSource(records)?.kind.isDatabase === true;
+  const recorded = last !== undefined && isEntryOf(record)(last) ? last.observed.issuers : undefined;
+  const issuers = isLost ? lastIssuerRecord(records, "issuer-record")?.issuers : recorded;
   return issuers === undefined || Object.keys(issuers).length === 0 ? undefined : { record, issuers };
 }

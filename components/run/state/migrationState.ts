@@ -6,6 +6,8 @@ import type { Storage } from "../../cluster/stepFacts.ts";
 import { STAGES, type Stage } from "../../config/configSchema.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";
 import type { StepRecords } from "../../cluster/stepRecords.ts";
+import type { SourceStore } from "../../sources/sourceKind.ts";
+import { isSource } from "../../sources/sourceKinds.ts";
 
 /** The phases in their order. `status --json` prints their names. During a rollback, the phase is where that began. */
 export type Phase =
@@ -79,6 +81,8 @@ export interface MigrationState extends Progress, StepRecords {
 
 /** The store that the server had before the migration. */
 export interface OldStore {
+  /** Its kind and folder, once stage backup has begun to copy it, or step set-aside has found it. */
+  readonly source?: SourceStore;
   /** When the old server was stopped, and so last wrote to it (RFC 3339). Absent while the store is in use. */
   readonly lastWrittenAt?: string;
   /** True if a migration method has begun to replace it by an empty store. The key Secret may then have other keys. */
@@ -117,6 +121,21 @@ export function oldServerIn(phase: Phase): "untouched" | "paused" | "gone" {
     case "landed":
       return "gone";
   }
+}
+
+/**
+ * Returns true if a server with this storage runs on the old store. From the pause on, any other kind is a store that a chart's
+ * default config has created beside it. Until then, the user may still convert the store.
+ */
+export function isOldStorage(
+  { oldStore, recorded }: MigrationState,
+  storageType: string | undefined,
+): boolean {
+  return isOfSource(recorded.phase.name === "preparing" ? undefined : oldStore.source, storageType);
+}
+
+export function isOfSource(source: SourceStore | undefined, storageType: string | undefined): boolean {
+  return source === undefined ? isSource(storageType) : storageType === source.kind.type;
 }
 
 /** Returns true if `stage` is complete, given that `completed` is the last complete stage. */

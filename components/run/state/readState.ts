@@ -3,6 +3,8 @@ import type { Journal, KnownStepId } from "../../cluster/journal.ts";
 import { deriveState } from "./deriveState.ts";
 import type { MigrationState } from "./migrationState.ts";
 import { recordsOf, type StepEntry, type StepRecords } from "../../cluster/stepRecords.ts";
+import type { SourceStore } from "../../sources/sourceKind.ts";
+import { FILES_AT_ROOT } from "../../sources/fileStorage/fileStorage.ts";
 
 type Reader = { readonly journal: Journal };
 
@@ -22,4 +24,9 @@ export async function resultOf<S extends string>(
 /** Returns the records of all attempts, including those from before a rollback. */
 export async function readAllAttempts({ journal }: Reader): Promise<StepRecords> {
   return recordsOf((await journal.run())?.entries ?? []);
+}
+
+/** Returns the old store of this attempt. Only a file storage is migrated without a backup copy, which records the store. */
+export async function oldStoreOf(ctx: Reader): Promise<SourceStore> {
+  return (await readState(ctx)).oldStore.source ?? FILES_AT_ROOT;
 }

@@ -12,9 +12,12 @@ import {
 } from "../../cluster/journal.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import type { StepId } from "../../cluster/stepFacts.ts";
-import { deriveState } from "./deriveState.ts";
+import { deriveState, recordedSource } from "./deriveState.ts";
 import { readSettings, type StoredSettings } from "../storedSettings.ts";
 import { statefulSetsPath } from "../../cluster/paths.ts";
+import type { SourceKind } from "../../sources/sourceKind.ts";
+import { recordsOf } from "../../cluster/stepRecords.ts";
+import { FILES_AT_ROOT } from "../../sources/fileStorage/fileStorage.ts";
 
 type Names = Readonly<Record<"namespace" | "release", string>>;
 
@@ -56,6 +59,11 @@ export async function readReleaseJournal(
 /** Reads all entries about one release, oldest first. */
 export async function readJournalOf(kube: KubeReader, names: Names): Promise<readonly JournalEntry[]> {
   return (await readReleaseJournal(kube, names)).run?.entries ?? [];
+}
+
+/** Reads the kind of the old store. It is also known after a rollback has ended the attempt. */
+export async function readSourceKind(kube: KubeReader, names: Names): Promise<SourceKind> {
+  return (recordedSource(recordsOf(await readJournalOf(kube, names))) ?? FILES_AT_ROOT).kind;
 }
 
 function otherMigration(

@@ -1,5 +1,6 @@
 // Lists the copies of the secrets that the migration has left on the servers' volumes, and how to remove each. All of
 // them are encrypted, but the unseal key of their time opens them, also after stage harden.
+import { posix } from "node:path";
 import { isEntryOf, ONE_NODE_END, ROLLBACK_END, type JournalEntry } from "../../cluster/journal.ts";
 import { at } from "../../cluster/fields.ts";
 import { isFollowerStep } from "../../cluster/stepIds.ts";
@@ -31,10 +32,15 @@ const BY_HAND = {
   "old-files": { what: "the old store, beside Raft's files" },
   backup: { what: `the backup copy of the old store, in ${FOLDER}/backup` },
   "rolled-back-files": { what: `files of an earlier store, in ${FOLDER}/rolled-back` },
-  "changed-entries": { what: "entries of the old store that have changed since the cutover" },
+  "changed-entries": { what: "a part of the old store that has changed since the cutover" },
   "outside-entries": { what: "files that were migrated from outside OpenBao's own folders" },
+  "outdated-files": { what: "outdated files from before the conversion to PebbleDB" },
   "damaged-entries": { what: "the damaged entries that you moved to the folders .damaged-*" },
 } as const satisfies Record<string, { readonly what: string; readonly raft?: string }>;
+
+/** The folder core goes last, because it shows that the folder is a file storage. */
+const REMOVE_FILE_STORAGE =
+  'cd "$0" && ls core/_keyring && rm -rf auth logical namespaces sys workflows core';
 
 export type CopyKind = keyof typeof BY_HAND;
 
@@ -121,6 +127,7 @@ function onFirstVolume(
     return byHand(
       left.filter((kind) => Object.hasOwn(BY_HAND, kind)).map((kind) => [kind, cleanup?.time]),
       volume,
+      cleanup?.observed.outdatedIn,
     );
 
   const last = (test: (entry: JournalEntry) => boolean): string | undefined => history.findLast(test)?.time;
@@ -204,7 +211,11 @@ function onFollower(
   return byHand([["rolled-back", aside?.time]], volume);
 }
 
-function byHand(copies: readonly Left[], { claim, pod, dataAt, isRollingBack }: Volume): RemainingCopy[] {
+function byHand(
+  copies: readonly Left[],
+  { claim, pod, dataAt, isRollingBack }: Volume,
+  outdatedIn: readonly string[] = [],
+): RemainingCopy[] {
   return copies.flatMap(([kind, time]) => {
     const annotation = `openbao-raft-migration/removed-${kind}`;
     const isRemoved = Date.parse(claim.annotations?.[annotation] ?? "") >= Date.parse(time ?? "");
@@ -213,6 +224,17 @@ function byHand(copies: readonly Left[], { claim, pod, dataAt, isRollingBack }: 
     const record = kubectl(["annotate", "pvc", claim.name, "--overwrite", `${annotation}=${time}`]);
     const copy = { claim: claim.name, kind, found: `The claim ${claim.name} keeps ${what}.` };
     if (isRollingBack) return { ...copy, fix: "Keep it until the rollback has finished.", commands: [] };
+    const inPod = (script: string, folder: string): Command =>
+      kubectl(["exec", pod, "-c", "openbao", "--", "sh", "-c", script, posix.join(dataAt, folder)]);
+    if (kind === "outdated-files" && outdatedIn.length > 0) {
+      const fix =
+        "Unless you still need them, delete OpenBao's folders there, and record that if it succeeds:";
+      return {
+        ...copy,
+        fix,
+        commands: [...outdatedIn.map((folder) => inPod(REMOVE_FILE_STORAGE, folder)), record],
+      };
+    }
     if (raft === undefined) {
       const fix = `Delete what you no longer need (${docsPath(PAGE)}), and then record that:`;
       return { ...copy, fix, commands: [record] };
@@ -220,7 +242,7 @@ function byHand(copies: readonly Left[], { claim, pod, dataAt, isRollingBack }: 
     // Unlike rm -f, ls fails if a pattern matches nothing, as when it was copied with Markdown's backslashes.
     const guard = kind === "rolled-back" ? "ls -d rolled-back/* && " : "";
     const script = `cd "$0" && ${guard}rm -rf ${raft}`;
-    const remove = kubectl(["exec", pod, "-c", "openbao", "--", "sh", "-c", script, `${dataAt}/${FOLDER}`]);
+    const remove = inPod(script, FOLDER);
     const fix = "If you no longer need it, delete it, and record that if it succeeds:";
     return { ...copy, fix, commands: [remove, record] };
   });

@@ -3,7 +3,7 @@ import { NoKey, type UnsealKey } from "../../openbao/keys/keySecret.ts";
 import { putBack } from "../../openbao/keys/keySecretWriter.ts";
 import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod.ts";
 import { type SealedEntries, proveKey, storeDigest } from "../../openbao/keys/proveKey.ts";
-import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult.ts";
+import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded, NO_STORE } from "../../jobs/jobResult.ts";
 import {
   DAMAGED_FILES_TEXT,
   damagedFilesRemedy,
@@ -26,7 +26,8 @@ import {
 import { currentLeader } from "../leader.ts";
 import { readServerState } from "../serverState.ts";
 import { isRollbackStep } from "../../cluster/stepIds.ts";
-import { readState, resultOf } from "../../run/state/readState.ts";
+import { readState, resultOf, oldStoreOf } from "../../run/state/readState.ts";
+import { textsAt } from "../../cluster/fields.ts";
 
 /**
  * The maximum size of the encoded keyring and stored keys, in characters. A keyring grows by about 200
@@ -43,6 +44,8 @@ interface SealedStore {
   readonly largest: number;
   readonly mounts: string | undefined;
   readonly issuerFiles: string | undefined;
+  /** The uuids of the KV v2 mounts that have secrets, but no stored salt. */
+  readonly unsalted: readonly string[];
 }
 
 /**
@@ -79,10 +82,12 @@ async function readText(ctx: StepContext, node: string | undefined) {
   let largest = 0;
   let mounts: string | undefined;
   let issuerFiles: string | undefined;
+  const unsalted: string[] = [];
+  const source = await oldStoreOf(ctx);
   for (let total = 1, digest = ""; text.length < total;) {
-    const result = await runJob(ctx, keyProofJob(ctx.input, text.length, node));
+    const result = await runJob(ctx, keyProofJob(ctx.input, text.length, node, source));
     throwUnlessSucceeded(result, {
-      22: ["no core/_keyring was found: the volume does not contain the old store at its root", "I18"],
+      22: NO_STORE,
       24: [
         "the volume no longer has room for the Raft store. The server keeps running. Enlarge the volume, or remove files that are not OpenBao's",
         "F33",
@@ -110,9 +115,10 @@ async function readText(ctx: StepContext, node: string | undefined) {
     largest = Math.max(largest, Number(result.facts["largest"] ?? 0));
     mounts = result.facts["mounts"] as string | undefined;
     issuerFiles = result.facts["issuerFiles"] as string | undefined;
+    unsalted.push(...textsAt(result.facts, "unsalted"));
     if (text.length >= total && createHash("sha256").update(text).digest("hex") !== digest) return undefined;
   }
-  return { text, largest, mounts, issuerFiles };
+  return { text, largest, mounts, issuerFiles, unsalted };
 }
 
 function decodeEntries(text: string): SealedEntries {

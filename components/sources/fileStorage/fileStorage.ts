@@ -1,5 +1,6 @@
 import { isAtLeast, versionNumbers } from "../../text/version.ts";
-import type { SourceKind } from "../sourceKind.ts";
+import type { SourceKind, SourceStore } from "../sourceKind.ts";
+import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
 
 export const FILE_STORAGE: SourceKind = {
   type: "file",
@@ -10,6 +11,11 @@ export const FILE_STORAGE: SourceKind = {
   configKeys: ["path", "redirect_addr", "advertise_addr", "cluster_addr"],
   // fileCopy.sh requires the same.
   roomFactor: 2.5,
+  isDatabase: false,
+  neededVersion: "2.6 at most",
+  isMissingIn: (tag = "") => versionNumbers(tag)[0] === 2 && lacksFileStorage(tag),
+  isDefaultOf: ({ name, version }) =>
+    name === "openbao" && versionNumbers(version).length === 3 && !isAtLeast(version, PEBBLEDB_CHART),
 };
 
 /** A file storage is migrated only from the root of its volume. */

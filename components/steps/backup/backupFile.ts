@@ -78,7 +78,7 @@ export const backupFile: Step<"backup-file", typeof READS, Facts<"backup-file">>
       }
     });
     ctx.log(
-      `"${facts.file}" contains the encrypted file storage as it was at ${copy?.time}. ${docsPath("backups.md")} describes how to restore a server from it`,
+      `"${facts.file}" contains the encrypted store as it was at ${copy?.time}. ${docsPath("backups.md")} describes how to restore a server from it`,
       [],
       NOTE,
     );

@@ -19,6 +19,7 @@ import { MESSAGE, type MessageKind } from "../../run/stepEvents.ts";
 import { amount } from "../../text/text.ts";
 import { acceptIds } from "../comparisonVerdict.ts";
 import { writeNames } from "../namesFile.ts";
+import { oldStoreOf } from "../../run/state/readState.ts";
 
 /** If more entries fail, one id stands for all of them. */
 const MOST_SHOWN_IDS = 10;
@@ -92,7 +93,7 @@ export class EntryProver {
     const [them, ofThem] = unopened.size === 1 ? ["it", "its name"] : ["them", "their names"];
     return new Refused(
       `the migration would lose ${amount(unopened.size, "storage entry")}, because OpenBao could not read ${them} on Raft. ` +
-        "Such an entry is damaged, is a file that somebody has copied inside the file storage, or has an extra slash in its name, as in a//b. File storage ignores that slash, and the copy to Raft drops it. The server keeps running, and nothing was migrated",
+        `${(await oldStoreOf(ctx)).kind.isDatabase ? "Such an entry is damaged, or had an extra slash in its name before the store was converted to its present storage" : "Such an entry is damaged, is a file that somebody has copied inside the file storage, or has an extra slash in its name, as in a//b. File storage ignores that slash, and the copy to Raft drops it"}. The server keeps running, and nothing was migrated`,
       "F119",
       [
         ...(namesFile === undefined

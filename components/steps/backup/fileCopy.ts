@@ -10,7 +10,7 @@ import { otherFileLines, type OtherFiles } from "../../run/otherFiles.ts";
 import { COLUMNS } from "../../text/prose.ts";
 import { sharedVolumes } from "../auditVolumes.ts";
 import { readServerState } from "../../server/serverState.ts";
-import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK } from "../../jobs/jobResult.ts";
+import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK, NO_STORE } from "../../jobs/jobResult.ts";
 import {
   DAMAGED_FILES_TEXT,
   damagedFilesRemedy,
@@ -28,8 +28,10 @@ import {
 } from "../../run/step.ts";
 import { fileCopyJob } from "../../jobs/stepJobs.ts";
 import { labelAheadOfValues } from "../../server/activeLabel.ts";
-import { resultOf } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { resultOf, oldStoreOf } from "../../run/state/readState.ts";
+import { readLiveSource, isSameSource } from "../../server/liveSource.ts";
+import { FILE_STORAGE, isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import type { SourceStore } from "../../sources/sourceKind.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -37,6 +39,8 @@ declare module "../../cluster/stepFacts.ts" {
       file: "fileCopy";
       facts: OnNode &
         Manifest & {
+          /** The storage type, and the folder relative to the root of the volume. Absent for a file storage. */
+          source: { type: string; folder: string };
           bytes: number;
           largest: number;
           zeroByte: number;
@@ -57,17 +61,25 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
 
   async observe(ctx): Promise<Observation<"file-copy">> {
     const current = await readServerState(ctx);
-    const done = await resultOf(ctx, "file-copy");
-    if (done !== undefined) return { state: "done", observed: done.observed };
+    const [done, copied, live] = await Promise.all([
+      resultOf(ctx, "file-copy"),
+      oldStoreOf(ctx),
+      current.isOnOldStore ? readLiveSource(ctx, current) : undefined,
+    ]);
+    // The user may have converted or moved the store since the last copy.
+    const isCurrent =
+      isSameSource(copied, live ?? copied) &&
+      (done?.observed.source?.type ?? FILE_STORAGE.type) === copied.kind.type;
+    if (done !== undefined && isCurrent) return { state: "done", observed: done.observed };
     if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
-    if (!isSource(current.status0?.storageType)) {
+    if (live === undefined) {
       return {
         state: "refuse",
         hazard: "H2",
-        why: `${ctx.input.release}-0 reports storage type "${current.status0?.storageType ?? "no answer"}", expected "file"`,
+        why: `${ctx.input.release}-0 reports storage type "${current.status0?.storageType ?? "no answer"}", expected "file" or "pebbledb", and a server config that selects it`,
       };
     }
-    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
+    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName, ...sourceFact(live) } };
   },
 
   async act(ctx): Promise<Facts<"file-copy">> {
@@ -76,14 +88,15 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
     const node = current.pod0?.spec?.nodeName;
     const mountsAudit = sharedVolumes(current.statefulSet).includes("audit");
     const logs = await currentAuditLogs(ctx, current.statefulSet);
-    const result = await runJob(ctx, fileCopyJob(ctx.input, node, { mountsAudit, logs }));
+    const source = await oldStoreOf(ctx);
+    const result = await runJob(ctx, fileCopyJob(ctx.input, node, { mountsAudit, logs, source }));
     throwUnlessSucceeded(result, {
       20: [
         "the data volume contains a Raft store that this program did not create. It would stop the migration during the outage. Check what the store contains, and then move vault.db and the folder raft elsewhere",
         "F19",
       ],
       21: MIGRATION_LOCK,
-      22: ["no core/_keyring was found: the old store is not at the root of the data volume", "I18"],
+      22: NO_STORE,
       23: ["the list of copied files lacks core/_keyring, so the copy is not complete", "F83"],
       24: [
         "the volume has too little room for the backup copy, the trial migration and the Raft store, or cannot be written to. The server keeps running",
@@ -112,11 +125,15 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
     }
     const lines = otherFileLines(facts.otherFiles, MESSAGE_COLUMNS);
     if (lines.length > 0) ctx.log(lines.join("\n"));
-    return facts;
+    return { ...facts, ...sourceFact(source) };
   },
 
   verify: verifiedByAct,
 };
+
+function sourceFact({ kind, folder }: SourceStore): Facts<"file-copy"> {
+  return isFileStorage(kind.type) ? {} : { source: { type: kind.type, folder } };
+}
 
 /** Returns the files that the server's audit devices write on its own volumes, each as VOLUME/PATH. */
 async function currentAuditLogs(ctx: StepContext, statefulSet: V1StatefulSet): Promise<string[]> {

@@ -23,7 +23,8 @@ import type { IssuerFiles, OnNode, ProvenKey, TestedStore } from "../../cluster/
 import { keyPlace, addRightKey } from "../../openbao/keys/keySource.ts";
 import { factsWhileDown } from "../../server/stoppedServer.ts";
 import { resultOf } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { refuseOtherStore } from "../../server/liveSource.ts";
+import { refuseUnsaltedMounts } from "../../server/leaderMemory.ts";
 
 interface KeyProofFacts extends IssuerFiles, OnNode, ProvenKey, TestedStore {
   largest: number;
@@ -46,18 +47,19 @@ export const keyProof: Step<"key-proof", [], Facts<"key-proof">> = {
   async observe(ctx): Promise<Observation<"key-proof">> {
     const current = await readServerState(ctx);
     if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
-    const canTest = isSource(current.status0?.storageType) && current.statefulSet.spec?.replicas !== 0;
+    const canTest = current.isOnOldStore && current.statefulSet.spec?.replicas !== 0;
     const before = canTest ? undefined : await factsWhileDown(ctx, ctx.input.step, current);
     if (before !== undefined) return { state: "done", observed: before };
+    if (canTest) await refuseOtherStore(ctx, current);
     const [ownEntry, isKeyProven] = await Promise.all([resultOf(ctx, ctx.input.step), hasProvenKey(ctx)]);
     if (ownEntry !== undefined && isKeyProven === true) {
       return { state: "done", observed: { note: "this key was proven on this store" } };
     }
-    if (!isSource(current.status0?.storageType)) {
+    if (!current.isOnOldStore) {
       return {
         state: "refuse",
         hazard: "H2",
-        why: `${ctx.input.release}-0 reports storage type "${current.status0?.storageType ?? "no answer"}", expected "file": the key can only be tested while the server runs on the old storage`,
+        why: `${ctx.input.release}-0 reports storage type "${current.status0?.storageType ?? "no answer"}", but the key can only be tested while the server runs on the old storage`,
       };
     }
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
@@ -68,7 +70,8 @@ export const keyProof: Step<"key-proof", [], Facts<"key-proof">> = {
     const { type = "shamir", threshold = 1, version } = status0 ?? {};
     const unsealMethod = unsealMethodOf(ctx.input.unseal, { type, ...status0 });
     const key = unsealMethod === "secret" ? await ctx.keys() : undefined;
-    const { entries, ...jobFacts } = await readSealedEntries(ctx, pod0?.spec?.nodeName);
+    const { entries, unsalted, ...jobFacts } = await readSealedEntries(ctx, pod0?.spec?.nodeName);
+    if (unsalted.length > 0) await refuseUnsaltedMounts(ctx, unsalted);
     const store = storeDigest(entries);
     if (key === undefined) return { ...jobFacts, store, opener: unsealMethod, seal: type, version };
     return {

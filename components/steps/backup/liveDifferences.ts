@@ -1,7 +1,7 @@
 // Compares a copy of the trial migration with the live server, whose clients keep writing meanwhile.
 import { amount } from "../../text/text.ts";
 import { setConfig } from "../../config/commands.ts";
-import { describeDifferences, differences } from "../../openbao/inventory/compareCopies.ts";
+import { describeDifferences, differences, withoutIssuers } from "../../openbao/inventory/compareCopies.ts";
 import {
   compareInventory,
   type CompareOptions,
@@ -51,7 +51,10 @@ export async function warnOfRestart(
   allowed: CompareOptions,
 ): Promise<string[] | undefined> {
   // The listing has only the names of secrets, so it cannot show that a client has deleted one and created it again.
-  const withoutSecrets = { ...before, entries: before.entries.filter((entry) => !isSecret(entry)) };
+  const withoutSecrets = {
+    ...before,
+    entries: withoutIssuers(before).entries.filter((entry) => !isSecret(entry)),
+  };
   const found = await unexplainedDifferences(ctx, withoutSecrets, control, allowed).catch((error: Error) => {
     // A warning is not worth another trial, for which key holders would have to unseal again.
     ctx.log(

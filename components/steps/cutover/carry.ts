@@ -32,7 +32,6 @@ import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigra
 import { kubectl, rollback } from "../../config/commands.ts";
 import { stopServer } from "../../server/podControl.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -75,7 +74,7 @@ export const carry: Step<"carry", typeof READS, Facts<"carry">> = {
     if (current.isMigrated)
       return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
     if (isStarted(current)) {
-      const runsOnOldStore = isSource(current.status0?.storageType);
+      const runsOnOldStore = current.isOnOldStore;
       if (!runsOnOldStore && current.valuesSelectRaft && carried !== undefined) {
         return { state: "done", observed: { note: "carried; the pod on Raft is starting" } };
       }
@@ -118,7 +117,7 @@ export const carry: Step<"carry", typeof READS, Facts<"carry">> = {
 };
 
 function hasCopyToWatch(current: ServerState): boolean {
-  if (isSource(current.status0?.storageType)) return false;
+  if (current.isOnOldStore) return false;
   const state = copyStateOf(current.pod0);
   return current.isMigrated ? state === "done" : isRestartingWithCopy(current);
 }

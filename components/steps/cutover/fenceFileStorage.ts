@@ -1,4 +1,4 @@
-// Step fence-file-storage makes sure that the fence file (core/_migration) blocks the old store.
+// Step fence-file-storage makes sure that the fence file blocks the old store.
 // Before: openbao-0 runs on Raft.
 // After: no server can start on the old store, whichever Helm values are applied later. From here on,
 // only a rollback removes the fence file. Step carry or step set-aside has normally written it before the
@@ -25,7 +25,7 @@ export const fenceFileStorage: Step<"fence-file-storage", [], Facts<"fence-file-
     if (done !== undefined) return { state: "done", observed: done.observed };
     const { setAsideFrom } = (await readState(ctx)).oldStore;
     if (!ctx.input.method.copiesEntries && setAsideFrom === "raft")
-      return { state: "done", observed: { note: "the source had no file storage" } };
+      return { state: "done", observed: { note: "the source was on Raft" } };
     const { isMigrated, pod0 } = await readServerState(ctx);
     if (isMigrated) return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
     return {

@@ -25,6 +25,7 @@ import { labelAheadOfValues } from "../../server/activeLabel.ts";
 import { refuseLosingEdits } from "../editGuard.ts";
 import { refuseUnknownStrategy } from "./knownStrategy.ts";
 import { ALREADY_MIGRATED } from "../../run/rollbackRefusals.ts";
+import { refuseOtherStore } from "../../server/liveSource.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -66,6 +67,7 @@ export const pause: Step<"pause", typeof READS> = {
   async act(ctx) {
     await labelAheadOfValues(ctx);
     if (!(await isPastStop(ctx))) {
+      if (ctx.input.method.copiesEntries) await refuseOtherStore(ctx, await readServerState(ctx));
       await refuseObstacle(ctx);
       await refuseUnknownStrategy(ctx);
       // The stop repeats this proof, but a remedy may need a change of the Helm values, which the pause would hinder.

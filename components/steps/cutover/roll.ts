@@ -11,7 +11,6 @@ import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl } from "../../config/commands.ts";
 import { endBackOff, replacePod, scale } from "../../server/podControl.ts";
 import { readState, resultOf } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -122,7 +121,7 @@ function isPodOutdated(current: ServerState): boolean {
   if (current.pod0 === undefined) return false;
   const { status } = withoutCopyContainer(current.statefulSet);
   if (revisionOf(current.pod0) !== status?.updateRevision) return true;
-  return isSource(current.status0?.storageType);
+  return current.isOnOldStore;
 }
 
 /**

@@ -8,6 +8,7 @@ import {
   type JobRefusals,
   type JobResult,
   MIGRATION_LOCK,
+  NO_STORE,
 } from "../../jobs/jobResult.ts";
 import { commandLine, docsPath, own, rollback, type Place } from "../../config/commands.ts";
 import { DAMAGED_FILES_TEXT, logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage.ts";
@@ -21,6 +22,8 @@ import { AGAIN_ON_DISK } from "../../server/outOfMemory.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { removeCopyContainer } from "../../server/copyInPod.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
+import { PEBBLEDB_REFUSALS } from "../../sources/pebbleDb/refusals.ts";
+import { partsOf } from "../../config/remedy.ts";
 
 /**
  * The Job's exit code if the mount tables differ from the tables that were repaired earlier, in the trial
@@ -48,7 +51,7 @@ const CARRY_REFUSALS: JobRefusals = {
       rollback("keep-writes"),
     ],
   ],
-  22: ["no core/_keyring was found at the root of the volume", "I18"],
+  22: NO_STORE,
   23: MIGRATION_LOCK,
   24: [
     "the Raft store does not fit on the volume. The incomplete copy was removed, and the old store is unchanged",
@@ -89,6 +92,12 @@ const CARRY_REFUSALS: JobRefusals = {
     "F18",
     "Make sure that the volume has free space and that its disk is healthy. Do not remove any file from it: the next run repeats the repair from .openbao-raft-migration/incoming.",
   ],
+  ...Object.fromEntries(
+    Object.entries(PEBBLEDB_REFUSALS).map(([code, [text, hazard, remedy]]) => [
+      code,
+      [text, hazard, [...partsOf(remedy), ...OR_ROLL_BACK]],
+    ]),
+  ),
   38: [
     "somebody has removed vault.db from the volume. A new copy would lack whatever clients have written on Raft",
     "F68",
@@ -147,6 +156,7 @@ export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Pro
     env: Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {},
     memory: !onDisk && fitsMemory(copied?.observed) && tried?.observed.onDisk !== true,
     node,
+    source: migration.oldStore.source,
   });
 }
 

@@ -51,6 +51,7 @@ import type { NextPodFields, RaftConfigFields } from "../../run/stepInput.ts";
 import { mayReplacePods } from "../../cluster/updateStrategy.ts";
 import { refuseUnknownStrategy } from "./knownStrategy.ts";
 import { resultOf } from "../../run/state/readState.ts";
+import { protectLeaderMemory } from "../../server/leaderMemory.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -207,6 +208,9 @@ async function runLastChecks(
     // That proof can take minutes. In all other cases, the login is renewed again after the Helm values are applied.
     if (!ctx.input.method.copiesEntries || mayReplacePods(current.statefulSet))
       await renewLogin(ctx, () => staysAvailable(ctx));
+    // Otherwise this is done directly before the pod is deleted.
+    if (ctx.input.method.copiesEntries && mayReplacePods(current.statefulSet))
+      await protectLeaderMemory(ctx, [`${ctx.input.release}-0`]);
   }
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   return { needsKeyHolders: unsealMethod === "people" };

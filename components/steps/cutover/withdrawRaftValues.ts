@@ -19,6 +19,7 @@ import { readLiveServer } from "../../release/oldServer/liveServer.ts";
 import { askForPins } from "../../release/oldServer/askForPins.ts";
 import { readState } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 const REVERT_VALUES =
   "Your deployment tool still has the Helm values for Raft. Revert them there, and apply them again when the next run asks for them. With Argo CD, sync by hand, because the automatic sync is off.";
@@ -62,13 +63,11 @@ export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
   if (isStopped || isGoingDown(ctx, now) || !(isPaused(release) || isLeftResumed(release))) return false;
   // With the defaults of a newer chart, that pod has started on an empty PebbleDB store.
   const hasOldPod =
-    status0 === undefined
-      ? !hasNodeId(statefulSet.spec?.template)
-      : isSource(status0.storageType) || status0.storageType === "pebbledb";
+    status0 === undefined ? !hasNodeId(statefulSet.spec?.template) : isSource(status0.storageType);
   // An earlier withdrawal may have left the defaults of a chart that has changed during the pause.
   const hasFault = async (): Promise<boolean> =>
     migration.step(["stop", "ask-raft-values"]).hasStarted &&
-    !isSource((await readLiveServer(ctx.kube, ctx.input)).storage);
+    !isOldStorage(migration, (await readLiveServer(ctx.kube, ctx.input)).storage);
   return hasOldPod && (now.valuesSelectRaft || (await rendersRaft(ctx)) || (await hasFault()));
 }
 

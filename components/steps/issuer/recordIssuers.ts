@@ -43,9 +43,15 @@ export async function recordRaftIssuers(ctx: StepContext): Promise<void> {
   // The copy back to files revives the issuers from before the cutover. That is right for an issuer that has never arrived
   // on Raft, and wrong for one that somebody has removed there.
   const hasArrived = migration.step("issuer-record").all.some(({ observed }) => observed.hasArrived === true);
-  const old = hasArrived ? lastIssuerRecord(migration, "issuer-record")?.issuers : undefined;
-  const issuers = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token(), old);
-  await append(ctx, "rollback-issuer-record", { issuers });
+  const old = lastIssuerRecord(migration, "issuer-record")?.issuers;
+  const onRaft = await readIssuers(
+    ctx.bao(`${ctx.input.release}-0`),
+    await ctx.token(),
+    hasArrived ? old : undefined,
+  );
+  // A new database revives nothing.
+  const isLost = !hasArrived && migration.oldStore.source?.kind.isDatabase === true;
+  await append(ctx, "rollback-issuer-record", { issuers: { ...(isLost && old), ...onRaft } });
 }
 
 async function append({ journal }: StepContext, step: RecordId, observed: Facts<RecordId>): Promise<void> {

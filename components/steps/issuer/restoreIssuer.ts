@@ -1,5 +1,5 @@
 // Steps restore-issuer and rollback-issuer make sure that the issuer of identity tokens has arrived, which no copy between
-// file storage and Raft can keep.
+// the old storage and Raft can keep.
 // Before: openbao-0 is available on the new store. The step that unsealed it has normally written the issuer already.
 // After: each namespace has the issuer that it had when the old store stopped, unless the user has accepted its loss. If the
 // issuer was written shortly before the stop of the cutover, a test server has read it from the old store.
@@ -101,9 +101,17 @@ async function learnFinalIssuers(ctx: Context): Promise<boolean> {
   const node = pod0?.spec?.nodeName;
   const files =
     migration.step("fence-file-storage").result?.observed.issuerFiles ?? (await setGuard(ctx, "file", node));
-  if (files === "" || files === lastIssuerRecord(migration, "issuer-record")?.files) return true;
+  const recorded = lastIssuerRecord(migration, "issuer-record")?.files?.split(",") ?? [];
+  if (files === "" || files.split(",").every((write) => recorded.includes(write))) return true;
   const ids = await unacceptedIds(ctx, [files]);
   if (ids.length === 0) return false;
+  const checkYourself = `the issuer yourself, as ${docsPath("concepts.md#the-issuer-of-identity-tokens")} describes, and then skip this test:`;
+  if (migration.oldStore.source?.kind.isDatabase === true)
+    throw new Refused(
+      "OpenBao is available, but it is not known whether it has the right issuer of identity tokens. Somebody wrote that setting shortly before the stop, and no copy of the old store can keep it",
+      "F120",
+      [`Check ${checkYourself}`, acceptIds(ctx, ids)],
+    );
   ctx.log(
     "the issuer of identity tokens may have been changed just before the stop, so a test server reads it from the old store",
   );
@@ -115,10 +123,7 @@ async function learnFinalIssuers(ctx: Context): Promise<boolean> {
     throw new Refused(
       `OpenBao is available, but it is not known whether it has the right issuer of identity tokens, because a test server could not read the old store: ${(error as Error).message}`,
       "F120",
-      [
-        `The next run tries again. Or check the issuer yourself, as ${docsPath("concepts.md#the-issuer-of-identity-tokens")} describes, and then skip this test:`,
-        acceptIds(ctx, ids),
-      ],
+      [`The next run tries again. Or check ${checkYourself}`, acceptIds(ctx, ids)],
     );
   }
 }

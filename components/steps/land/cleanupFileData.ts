@@ -1,6 +1,6 @@
 // Before: stage land is done, all nodes are voters, and the config names the volume that contains the old
-// file storage.
-// After: that file storage, those of earlier attempts and their copies are removed from that volume, and the step has
+// store.
+// After: that store, those of earlier attempts and their copies are removed from that volume, and the step has
 // named what it leaves. Raft's files are unchanged.
 import { textAt } from "../../cluster/fields.ts";
 import type { JournalEntry } from "../../cluster/journal.ts";
@@ -15,6 +15,7 @@ import { readJournalOf } from "../../run/state/releaseJournal.ts";
 import { isNewerThanOldStore } from "../../run/rollbackRefusals.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
 import { recordsOf } from "../../cluster/stepRecords.ts";
+import { FENCE } from "../../jobs/stepJobs.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -28,6 +29,8 @@ declare module "../../cluster/stepFacts.ts" {
         earlier: number;
         /** The copies that are still on the volume. Release 1.4 and earlier did not record them. */
         left: readonly CopyKind[];
+        /** The folders with a file storage beside a PebbleDB store, relative to the root of the volume. */
+        outdatedIn: readonly string[];
       };
     };
   }
@@ -75,6 +78,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
     const result = await runJob(ctx, {
       name: JOB,
       script: "cleanup.sh",
+      files: { lock: FENCE },
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(node !== undefined && { node }),
     });

@@ -8,6 +8,7 @@ import {
   throwUnlessSucceeded,
   type JobRefusals,
   type JobResult,
+  NO_STORE,
 } from "../../jobs/jobResult.ts";
 import { rollback } from "../../config/commands.ts";
 import { partsOf, type RemedyPart } from "../../config/remedy.ts";
@@ -23,6 +24,12 @@ import { tryStoppedStore } from "./rollbackTrial.ts";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem.ts";
 import { scale } from "../../server/podControl.ts";
 import { readState } from "../../run/state/readState.ts";
+import {
+  OLD_STORE_DAMAGED,
+  OLD_STORE_DAMAGED_CAUSE,
+  LOG_CUT_SHORT,
+  PEBBLEDB_REFUSALS,
+} from "../../sources/pebbleDb/refusals.ts";
 
 /**
  * The Job's exit code if Raft's mount tables differ from those that step rollback-trial converted for file
@@ -33,15 +40,12 @@ const OTHER_TABLES = 26;
 const REFUSALS: JobRefusals = {
   20: ["somebody has started a server on the volume", "F22"],
   21: [
-    "an entry that was written to Raft just before the stop cannot be stored in the old storage. The next run names the entry",
+    "an entry that was written to Raft just before the stop has a name that cannot be a file name. The next run names the entry",
     "F78",
   ],
-  22: ["no core/_keyring was found at the root of the volume", "I18"],
-  23: ["the storage migration could not copy Raft's entries into files", "F84"],
-  24: [
-    "the new store does not fit on the volume. Enlarge it, or remove files that are not OpenBao's",
-    "F33",
-  ],
+  22: NO_STORE,
+  23: ["the storage migration could not copy Raft's entries back", "F84"],
+  24: ["the new store does not fit on the volume. Enlarge it, or remove files that are not OpenBao's", "F33"],
   25: INACCESSIBLE_FOLDER,
   [OTHER_TABLES]: [
     "OpenBao's mount tables on the volume keep changing, although no server should be running",
@@ -52,6 +56,8 @@ const REFUSALS: JobRefusals = {
     "F68",
   ],
   29: MISSING_TOOL,
+  [LOG_CUT_SHORT]: PEBBLEDB_REFUSALS[LOG_CUT_SHORT]!,
+  [OLD_STORE_DAMAGED]: [OLD_STORE_DAMAGED_CAUSE, "F18"],
   [NOT_REPAIRED]: [
     NOT_REPAIRED_CAUSE,
     "F18",

@@ -19,7 +19,6 @@ import { readLiveServer } from "../../release/oldServer/liveServer.ts";
 import { askForPins } from "../../release/oldServer/askForPins.ts";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -52,11 +51,11 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
     // Self-heal would start a stopped server with the values for Raft, so the user then syncs by hand.
     if (statefulSet.spec?.replicas !== 0) await delivery.resumeAutoSync?.(ctx);
     await untilValuesReverted(ctx);
-    const { release, status0 } = await readServerState(ctx);
+    const { release, isOnOldStore } = await readServerState(ctx);
     await delivery.restoreValues(ctx, release);
     // A server that still runs on the old storage was never stopped, and no later step touches its volume. So
     // remove the guard here, which is the placeholder for vault.db that blocks a start on Raft.
-    if (isSource(status0?.storageType)) await setGuard(ctx, "none", node);
+    if (isOnOldStore) await setGuard(ctx, "none", node);
     else await delivery.pauseAutoSync?.(ctx);
   },
 

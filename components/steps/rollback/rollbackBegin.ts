@@ -18,7 +18,6 @@ import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { keepRunningImage, refuseUnlessWayBack } from "./wayBack.ts";
 import { landedRefusal, methodRefusal } from "../../run/rollbackRefusals.ts";
 import { readState } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -38,7 +37,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
   async observe(ctx): Promise<Observation<"rollback-begin">> {
     const migration = await readState(ctx);
     const { phase, oldStore, rollback } = migration;
-    const { release, status0, valuesSelectRaft } = await readServerState(ctx);
+    const { release, status0, valuesSelectRaft, isOnOldStore } = await readServerState(ctx);
     const { method } = ctx.input;
     const rollbackMode = modeOf(ctx);
     const source = method.copiesEntries || !(await rendersRaft(ctx)) ? "file" : "raft";
@@ -61,7 +60,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       return nothingDone("it is one Raft node, and nothing is paused");
     if (
       status0 !== undefined &&
-      isSource(status0.storageType) &&
+      isOnOldStore &&
       !valuesSelectRaft &&
       !isPaused(release) &&
       !isLeftResumed(release)
@@ -77,7 +76,7 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
         state: "refuse",
         hazard: "F96",
         why:
-          oldStore.lastWrittenAt === undefined && !isSource(status0?.storageType)
+          oldStore.lastWrittenAt === undefined && !isOnOldStore
             ? "the release has no record of its old Helm values, and the journal has no record that the server was stopped. So stage land has completed the migration, and the old store lacks everything written since. Set openbao-migration:rollback to false"
             : `the release has no record of its old Helm values. Restore those values by hand as ${docsPath("rollback.md")} describes, and leave the release paused`,
       };

@@ -11,7 +11,6 @@ import { Refused, type Step, type Facts, type Observation, runByHand } from "../
 import { readServerState } from "../../server/serverState.ts";
 import { docsPath } from "../../config/commands.ts";
 import { resultOf } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -32,8 +31,8 @@ export const rollbackInit: Step<"rollback-init"> = {
     if (hasOldKeys && isFree) return { state: "done", observed: { keyCopy: copy } };
     // While the new store may still be in use, its keys must stay in the key Secret, where its followers and
     // its unseal hook read them. A server on the old storage means that somebody has rolled back by hand.
-    const { status0 } = await readServerState(ctx);
-    if (!isSource(status0?.storageType) && (await resultOf(ctx, "rollback-swap")) === undefined) {
+    const { isOnOldStore } = await readServerState(ctx);
+    if (!isOnOldStore && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",

@@ -44,10 +44,10 @@ export const rollbackSetAside: Step<
       return { state: "done", observed: { claimUid: claim.metadata?.uid } };
     }
     const replicas = current.statefulSet.spec?.replicas ?? 0;
-    const storage = ctx.input.rollbackMode === "one-node" ? "raft" : "file";
-    const store = storage === "raft" ? "Raft" : "file storage";
+    const staysOnRaft = ctx.input.rollbackMode === "one-node";
+    const store = staysOnRaft ? "Raft" : "the old storage";
     if (
-      current.status0?.storageType !== storage ||
+      !(staysOnRaft ? current.status0?.storageType === "raft" : current.isOnOldStore) ||
       replicas > 1 ||
       pods.some((one) => one.metadata?.name === pod)
     ) {

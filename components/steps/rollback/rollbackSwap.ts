@@ -21,6 +21,8 @@ import { runsOnOldStore } from "./runsOnOldStore.ts";
 import { ordinalOf, FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
 import type { MigrationState } from "../../run/state/migrationState.ts";
 import { readState } from "../../run/state/readState.ts";
+import { FENCE } from "../../jobs/stepJobs.ts";
+import { OLD_STORE_DAMAGED, OLD_STORE_DAMAGED_CAUSE } from "../../sources/pebbleDb/refusals.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -85,6 +87,7 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
         aside: asideName(migration),
         role: "first",
         source: migration.oldStore.setAsideFrom ?? "unknown",
+        lock: FENCE,
       },
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(typeof node === "string" && { node }),
@@ -153,16 +156,19 @@ function refusalsOf({ input }: StepContext, { step, after }: MigrationState): Jo
     start,
     setConfig({ rollback: "false" }),
   ];
+  const keepWrites = [
+    "Start the servers on Raft again, and unseal them unless a hook does that:",
+    start,
+    "Then use the rollback that keeps every write. It builds a new store from Raft:",
+    rollback("keep-writes"),
+  ];
   const refusal = (text: string, hazard: string): JobRefusals[number] => [
     `${text}. Nothing was moved`,
     hazard,
     stayOnRaft,
   ];
   return {
-    22: refusal(
-      "no core/_keyring was found at the root of the volume: there is no old store to roll back to",
-      "I18",
-    ),
+    22: refusal("the volume has no old store to roll back to", "I18"),
     24: refusal(...VOLUME_FULL),
     25: refusal(...INACCESSIBLE_FOLDER),
     27: refusal(
@@ -174,15 +180,7 @@ function refusalsOf({ input }: StepContext, { step, after }: MigrationState): Jo
       "F80",
     ),
     29: refusal(...MISSING_TOOL),
-    [NOT_REPAIRED]: [
-      `${NOT_REPAIRED_CAUSE}. Nothing was moved`,
-      "F18",
-      [
-        "Start the servers on Raft again, and unseal them unless a hook does that:",
-        start,
-        "Then use the rollback that keeps every write. It builds a new store from Raft:",
-        rollback("keep-writes"),
-      ],
-    ],
+    [NOT_REPAIRED]: [`${NOT_REPAIRED_CAUSE}. Nothing was moved`, "F18", keepWrites],
+    [OLD_STORE_DAMAGED]: [`${OLD_STORE_DAMAGED_CAUSE}. Nothing was moved`, "F18", keepWrites],
   };
 }

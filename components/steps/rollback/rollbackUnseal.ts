@@ -11,7 +11,7 @@ import { isPaused } from "../../release/pause/pauseRecord.ts";
 import { waitForServices } from "../../server/endpoints.ts";
 import { endBackOff } from "../../server/podControl.ts";
 import { readState, resultOf } from "../../run/state/readState.ts";
-import { isSource } from "../../sources/sourceKinds.ts";
+import { isOldStorage } from "../../run/state/migrationState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -28,15 +28,15 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-unseal">> {
-    const { status0, pod0, isMigrated, release } = await readServerState(ctx);
-    if (status0?.initialized === true && isSource(status0.storageType) && !status0.sealed) {
+    const { status0, pod0, isMigrated, isOnOldStore, release } = await readServerState(ctx);
+    if (status0?.initialized === true && isOnOldStore && !status0.sealed) {
       // A server that was unsealed without this step still has to be verified.
       const isUnverified = isPaused(release) && (await readState(ctx)).outage !== undefined;
       return { state: isUnverified ? "todo" : "done", observed: { clusterId: status0.clusterId } };
     }
     if (
       status0 !== undefined &&
-      isSource(status0.storageType) &&
+      isOnOldStore &&
       !status0.initialized &&
       !(await readState(ctx)).rollback.isUnderWay
     )
@@ -58,7 +58,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
     await endBackOff(ctx, pod);
     await waitForPod(ctx, pod);
     const status = await waitForSealStatus(ctx, pod);
-    if (!isSource(status.storageType) || !status.initialized) {
+    if (!isOldStorage(await readState(ctx), status.storageType) || !status.initialized) {
       // Never initialise the server here. New keys would overwrite the key Secret, and the real store could
       // no longer be unsealed.
       throw new Refused(

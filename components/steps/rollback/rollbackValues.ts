@@ -20,8 +20,8 @@ import { setGuard } from "../../server/volumeGuard.ts";
 import { readServerState, type ServerState } from "../../server/serverState.ts";
 import { kubectl, docsPath } from "../../config/commands.ts";
 import { scale, stopServer } from "../../server/podControl.ts";
-import { isAfterFileStorage, serverTag } from "../../release/oldServer/imageTags.ts";
-import { readState, resultOf } from "../../run/state/readState.ts";
+import { serverTag } from "../../release/oldServer/imageTags.ts";
+import { readState, resultOf, oldStoreOf } from "../../run/state/readState.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 
 declare module "../../cluster/stepFacts.ts" {
@@ -63,7 +63,7 @@ export const rollbackValues: Step<"rollback-values"> = {
         remedy: `Restore the old Helm values by hand, as ${docsPath("rollback.md#by-hand")} describes.`,
       };
     }
-    if (!isSource(current.status0?.storageType) && (await resultOf(ctx, "rollback-swap")) === undefined) {
+    if (!current.isOnOldStore && (await resultOf(ctx, "rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -76,12 +76,12 @@ export const rollbackValues: Step<"rollback-values"> = {
 
   async act(ctx) {
     const { namespace, release: name } = ctx.input;
-    const { status0, pod0 } = await readServerState(ctx);
+    const { isOnOldStore, pod0 } = await readServerState(ctx);
     await convergeRelease(ctx, { storage: "source" });
     // A server that still runs on the old storage was never stopped, so step rollback-swap had nothing to do.
     // That step normally removes the guard (the placeholder for vault.db that blocks a start on Raft), so
     // remove it here.
-    if (isSource(status0?.storageType)) await setGuard(ctx, "none", pod0?.spec?.nodeName);
+    if (isOnOldStore) await setGuard(ctx, "none", pod0?.spec?.nodeName);
     else if (await hasStartedWrongly(ctx)) await stopServer(ctx);
     // If no Helm upgrade was needed, the StatefulSet still has the 0 replicas that step rollback-stop set.
     if ((await readServerState(ctx)).statefulSet.spec?.replicas !== 1) {
@@ -107,13 +107,19 @@ export const rollbackValues: Step<"rollback-values"> = {
 
 /** Returns true if the pod has started with what a chart's defaults gave it, before the values were corrected. */
 async function hasStartedWrongly(ctx: StepContext): Promise<boolean> {
-  const { pod0, status0 } = await readServerState(ctx);
-  return isAfterFileStorage(serverTag(pod0)) || status0?.storageType === "pebbledb";
+  const [{ pod0, status0, isOnOldStore }, { kind }] = await Promise.all([
+    readServerState(ctx),
+    oldStoreOf(ctx),
+  ]);
+  return kind.isMissingIn(serverTag(pod0)) || (isSource(status0?.storageType) && !isOnOldStore);
 }
 
 /** Returns true if step stop may have set the guard, which stays when the values for Raft are taken back. */
-async function isGuardLeft({ journal }: StepContext, { release, status0 }: ServerState): Promise<boolean> {
-  if (!isPaused(release) || !isSource(status0?.storageType)) return false;
+async function isGuardLeft(
+  { journal }: StepContext,
+  { release, isOnOldStore }: ServerState,
+): Promise<boolean> {
+  if (!isPaused(release) || !isOnOldStore) return false;
   const { step, after } = await readState({ journal });
   return after(step(["rollback-swap", "rollback-values"]).result).step("stop").hasStarted;
 }

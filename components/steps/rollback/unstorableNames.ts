@@ -1,4 +1,4 @@
-// Finds entries in the Raft store whose names file storage cannot store, before a rollback that keeps every write.
+// Finds entries in the Raft store whose names cannot be file names. A rollback that keeps every write extracts each entry into a file.
 import { unfitKeys, type UnfitKey } from "../../openbao/fileStorageNames.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
 import { issuerKeys } from "../../openbao/issuer.ts";
@@ -13,16 +13,16 @@ import { setConfig } from "../../config/commands.ts";
 
 const SHOWN = 10;
 /**
- * The approximate length above which a path segment of a KV v2 secret is too long for file storage. KV v2
+ * The approximate length above which a path segment of a KV v2 secret is too long for a file name. KV v2
  * encrypts each segment, which makes it longer.
  */
 const KV2_BYTES = 140;
 
 /**
- * Checks that file storage can store every key of the Raft store. The message shows ids instead of names,
+ * Checks that every key of the Raft store can be the path of a file. The message shows ids instead of names,
  * because a name may itself be confidential.
  * @returns the number of entries and the size of the store
- * @throws Refused if file storage cannot store one of the keys
+ * @throws Refused if one of the keys cannot
  */
 export async function refuseUnstorableNames(
   ctx: StepContext<"strict" | "namesFile">,
@@ -48,7 +48,7 @@ export async function refuseUnstorableNames(
         ]
       : [`The names of these entries are in "${ctx.input.namesFile}".`];
   throw new Refused(
-    `${unfit.length} of Raft's entries have names that file storage cannot store (${shown.join("; ")}). Nothing was stopped`,
+    `${unfit.length} of Raft's entries have names that cannot be file names, which the rollback needs (${shown.join("; ")}). Nothing was stopped`,
     "F78",
     ["Store each of these entries under another name, and delete the original.", ...where],
   );

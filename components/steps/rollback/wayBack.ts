@@ -12,7 +12,7 @@ import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { standaloneConfig } from "../../openbao/config/targetValues.ts";
 import { deliveryOf } from "../../release/deliveryOf.ts";
 import { planOldServer, type OldServerPlan } from "../../release/oldServer/oldServerPlan.ts";
-import { isAfterFileStorage, serverTag } from "../../release/oldServer/imageTags.ts";
+import { serverTag } from "../../release/oldServer/imageTags.ts";
 import { pinValues, setTemplateImage } from "../../release/oldServer/pinValues.ts";
 import { hasPins, namePins, showPins, type Pins } from "../../release/oldServer/pins.ts";
 import { howToSupply } from "../../release/oldServer/suppliedServer.ts";
@@ -23,6 +23,8 @@ import type { ServerPod } from "../../server/serverPods.ts";
 import { hasNodeId, readServerState } from "../../server/serverState.ts";
 import { clean } from "../../text/text.ts";
 import { mayReplacePods } from "../../cluster/updateStrategy.ts";
+import type { SourceKind } from "../../sources/sourceKind.ts";
+import { oldStoreOf } from "../../run/state/readState.ts";
 
 export interface WayBack extends OldServerPlan {
   readonly obstacle: Obstacle | undefined;
@@ -36,11 +38,9 @@ export async function findWayBack(
   release: Release,
   mode: RollbackMode,
 ): Promise<WayBack> {
-  const [plan, upgraded] = await Promise.all([
-    planOldServer(kube, name, release),
-    mode === "keep-writes" ? upgradedRaftPod(kube, name) : undefined,
-  ]);
-  const certain = upgraded ? noDowngrade(upgraded) : raftConfigObstacle(name, release);
+  const plan = await planOldServer(kube, name, release);
+  const upgraded = mode === "keep-writes" ? await upgradedRaftPod(kube, name, plan.kind) : undefined;
+  const certain = upgraded ? noDowngrade(upgraded, plan.kind) : raftConfigObstacle(name, release, plan.kind);
   return {
     ...plan,
     obstacle: certain ?? unknownValues(name, release, plan),
@@ -69,27 +69,32 @@ export async function refuseUnlessWayBack(ctx: StepContext<"rollbackMode" | "way
 export async function keepRunningImage(ctx: StepContext): Promise<void> {
   const { release, statefulSet, pod0 } = await readServerState(ctx);
   const [image, tag] = [serverContainer(pod0?.spec?.containers)?.image ?? "", serverTag(pod0)];
-  const isAhead = isAfterFileStorage(serverTag(statefulSet)) && tag !== undefined && !isAfterFileStorage(tag);
-  if (!isAhead || mayReplacePods(statefulSet) || (await upgradedRaftPod(ctx.kube, ctx.input))) return;
-  ctx.log(`the StatefulSet has an OpenBao without file storage, so it gets the running version ${tag} again`);
+  const { kind } = await oldStoreOf(ctx);
+  const isAhead = kind.isMissingIn(serverTag(statefulSet)) && tag !== undefined && !kind.isMissingIn(tag);
+  if (!isAhead || mayReplacePods(statefulSet) || (await upgradedRaftPod(ctx.kube, ctx.input, kind))) return;
+  ctx.log(`the StatefulSet has an OpenBao without ${kind.name}, so it gets the running version ${tag} again`);
   await pinValues(ctx, release, { [VALUES.imageTag]: tag });
   await setTemplateImage(ctx, statefulSet, image);
 }
 
-/** Returns a pod that runs on Raft with an OpenBao that has no file storage. */
-async function upgradedRaftPod(kube: KubeReader, name: ReleaseName): Promise<ServerPod | undefined> {
+/** Returns a pod that runs on Raft with an OpenBao that lacks the old storage. */
+async function upgradedRaftPod(
+  kube: KubeReader,
+  name: ReleaseName,
+  kind: SourceKind,
+): Promise<ServerPod | undefined> {
   const pods = await kube.list<ServerPod>(podsPath(name.namespace));
   return pods.find(
     (pod) =>
       ordinalOf(nameOf(pod), name.release) !== undefined &&
       hasNodeId(pod) &&
-      isAfterFileStorage(serverTag(pod)),
+      kind.isMissingIn(serverTag(pod)),
   );
 }
 
-function noDowngrade(pod: ServerPod): Obstacle {
+function noDowngrade(pod: ServerPod, kind: SourceKind): Obstacle {
   return {
-    why: `${nameOf(pod)} runs OpenBao ${clean(serverTag(pod) ?? "")} on Raft. That version has no file storage, and an older one cannot use data that it has served`,
+    why: `${nameOf(pod)} runs OpenBao ${clean(serverTag(pod) ?? "")} on Raft. That version has no ${kind.name}, and an older one cannot use data that it has served`,
     remedy: [
       "Do not downgrade the servers. To keep the writes, stay on Raft, and turn the rollback off:",
       setConfig({ rollback: "false" }),
@@ -99,12 +104,12 @@ function noDowngrade(pod: ServerPod): Obstacle {
   };
 }
 
-function raftConfigObstacle(name: ReleaseName, release: Release): Obstacle | undefined {
+function raftConfigObstacle(name: ReleaseName, release: Release, kind: SourceKind): Obstacle | undefined {
   const config = standaloneConfig(effectiveValues(release));
   if (config === undefined || storageTypeIn(config) !== "raft") return undefined;
   return {
     why: `the server would not start on its old store, because ${VALUES.standaloneConfig} has storage "raft"`,
-    remedy: howToSet(name, release, { [VALUES.standaloneConfig]: undefined }),
+    remedy: howToSet(name, release, { [VALUES.standaloneConfig]: undefined }, kind),
   };
 }
 
@@ -112,7 +117,7 @@ function raftConfigObstacle(name: ReleaseName, release: Release): Obstacle | und
 function unknownValues(
   name: ReleaseName,
   release: Release,
-  { chart, pins }: OldServerPlan,
+  { chart, pins, kind }: OldServerPlan,
 ): Obstacle | undefined {
   const unknown = Object.fromEntries(Object.entries(pins).filter(([, value]) => value === undefined));
   const { readsValues, userAppliesValues } = deliveryOf(name);
@@ -120,14 +125,14 @@ function unknownValues(
   const lack = readsValues ? "Helm's history no longer shows" : "this program has no record of";
   return {
     why: `${chart} may not start the server on its old store, and ${lack} ${namePins(unknown)} from before the migration`,
-    remedy: readsValues ? howToSet(name, release, unknown) : howToSupply(unknown),
+    remedy: readsValues ? howToSet(name, release, unknown, kind) : howToSupply(unknown, kind),
   };
 }
 
-function howToSet(name: ReleaseName, release: Release, values: Pins): RemedyPart[] {
+function howToSet(name: ReleaseName, release: Release, values: Pins, kind: SourceKind): RemedyPart[] {
   const delivery = deliveryOf(name);
   return [
-    ...showPins(name, values),
+    ...showPins(name, values, kind),
     ...(delivery.howToEditRelease?.(name, release) ?? delivery.howToAddValues?.(name, release, {}) ?? []),
   ];
 }

@@ -1,7 +1,7 @@
 import { bodyOf, type Caller } from "./caller.ts";
 
-/** Stands for the leader while the server is on file storage, which has none. */
-export const FILE_SERVER = "the server on file storage";
+/** Stands for the leader while the server is on its old store, which has none. */
+export const OLD_SERVER = "the server on its old store";
 
 /** A caller for the main Service that nothing else uses, so that it has a single connection. */
 export type Connection = Pick<Caller, "call" | "disconnect">;
@@ -20,7 +20,7 @@ interface LeaderStatus {
  */
 export async function reachLeader(server: Connection): Promise<string | undefined> {
   const status = bodyOf<LeaderStatus>(await server.call("GET", "/v1/sys/leader"));
-  if (status.ha_enabled === false) return FILE_SERVER;
+  if (status.ha_enabled === false) return OLD_SERVER;
   if (status.is_self === true) return `${status.leader_address} since ${status.active_time}`;
   server.disconnect();
   return undefined;

@@ -17,6 +17,7 @@ import { commandsOf } from "../../support/newUser/documentedCommands.ts";
 import { toolsOf } from "../../support/jobScripts/jobScript.ts";
 import { tempFolder } from "../../support/tempFolder.ts";
 import { needs } from "../../support/needs.ts";
+import { SOURCE_KINDS } from "../../../components/sources/sourceKinds.ts";
 
 /** The names and sizes include those at the limits of a tar header and of a block. */
 const ENTRIES: Readonly<Record<string, string>> = {

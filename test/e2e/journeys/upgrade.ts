@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { at } from "../../../components/cluster/fields.ts";
 import type { Stage } from "../../../components/config/configSchema.ts";
 import { sealStatus } from "../../../components/openbao/openBaoStatus.ts";
-import { fileStorageClaims } from "../../../rehearsal/claims/fileStorageClaim.ts";
 import { withServer } from "../../../rehearsal/cluster/servers.ts";
 import { PLATFORM_NAMES } from "../../../rehearsal/objects/names.ts";
 import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
@@ -13,6 +12,7 @@ import { readSourceRootToken } from "../../../rehearsal/source/tokens.ts";
 import { verifySource } from "../../../rehearsal/source/verifySource.ts";
 import { CONTENT, looksAgain, type Point } from "../../upgrades/record.ts";
 import { passed, ReleasedMigration } from "../../upgrades/releasedMigration.ts";
+import { oldStoreClaims } from "../../../rehearsal/claims/oldStoreClaims.ts";
 
 export function upgrade(commit: string, point: Point, until: Stage): void {
   const migration = new ReleasedMigration();
@@ -45,7 +45,7 @@ export function upgrade(commit: string, point: Point, until: Stage): void {
       assert.deepEqual(await verifySource(bao, token, CONTENT), []);
     });
     assert.deepEqual(
-      (await fileStorageClaims(kube, PLATFORM_NAMES)).filter(({ holds }) => !holds),
+      (await oldStoreClaims(kube, { names: PLATFORM_NAMES, storage: "file" })).filter(({ holds }) => !holds),
       [],
     );
   });

@@ -38,7 +38,7 @@ export const FAILING_BAO = "exit 1";
 const RAFT_TABLE = "core/mounts/_m1";
 const OF_A_RAFT_SERVER: Entries = { "core/leader/_id": entry("leader"), [RAFT_TABLE]: entry("table") };
 
-const FILES = { aside: "t1", role: "first", source: "file", quiet: "logical/m1" };
+export const FILES = { aside: "t1", role: "first", source: "file", quiet: "logical/m1" };
 
 export interface Job {
   readonly script: ConstructorParameters<typeof JobScript>[0];
@@ -74,15 +74,19 @@ export const TOOLSETS: Readonly<Record<string, (job: Job) => Tools | undefined>>
 };
 
 export class FakeVolume extends JobScript {
+  protected readonly bao: string = STORING_BAO;
+  /** The files that every Job gets. */
+  protected readonly jobFiles: Entries = FILES;
+
   constructor() {
     super("carry.sh");
   }
 
-  job(job: Job, bao = STORING_BAO, tools?: Tools): ScriptRun {
+  job(job: Job, bao = this.bao, tools?: Tools): ScriptRun {
     rmSync(join(this.dir, "job"), { recursive: true, force: true });
-    const script = new JobScript(job.script, { ...FILES, ...job.files }, job.env);
+    const script = new JobScript(job.script, { ...this.jobFiles, ...job.files }, job.env);
     const { dir, data, disk, source } = this;
-    return Object.assign(script, { dir, data, disk, source, scripts: job.scripts ?? script.scripts }).run(
+    return Object.assign(script, { dir, data, disk, source, scripts: job.scripts ?? this.scripts }).run(
       bao,
       {},
       tools,
@@ -130,7 +134,7 @@ export class FakeVolume extends JobScript {
   }
 }
 
-function ofClients(files: readonly (readonly [string, string])[]): Entries {
+export function ofClients(files: readonly (readonly [string, string])[]): Entries {
   const isEntry = (path: string): boolean =>
     /^\w.*\/_[^/]*$/.test(path) && !/(^|\/)core\/(_migration|leader|_?mounts)/.test(path);
   return Object.fromEntries(files.filter(([path]) => isEntry(path)));

@@ -18,6 +18,7 @@ import { carryJob } from "../../../components/jobs/stepJobs.ts";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../../components/run/entrySize.ts";
 import { tempFolder } from "../tempFolder.ts";
 import { scriptPath, scriptFolders } from "../../../components/jobs/jobFiles.ts";
+import { FILE_STORAGE } from "../../../components/sources/fileStorage/fileStorage.ts";
 
 const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
 /** OpenBao's image has busybox's shell and tools. If this machine lacks busybox, its own shell is used. */

@@ -77,7 +77,7 @@ export async function runTrial(
   const onFiles = trialConfig(SOURCE + seal, {
     ...server,
     path: "/scratch/file",
-    isOnFiles: true,
+    oldStorage: "file",
     maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES,
     rawStorage: back === undefined,
   });

@@ -117,6 +117,9 @@ storage "file" {
 api_addr = "http://127.0.0.1:PORT"
 `;
 
+/** The same on PebbleDB, in a subfolder as in the official chart. */
+export const PEBBLEDB_STORAGE = FILE_STORAGE.replace('"file"', '"pebbledb"').replace("DATA", "DATA/pebbledb");
+
 /** The config of a source server: on file storage, or on Raft if the OpenBao under test has no file storage. */
 export const SOURCE_STORAGE = HAS_FILE_STORAGE ? FILE_STORAGE : PLAIN;
 

@@ -114,8 +114,14 @@ export async function callsOf(run: Run): Promise<readonly string[]> {
 
 /** Each run is simulated only once without a fault. The runs that follow a stage start from its checkpoint. */
 function outcomeOf(whole: Setup, run: Run["run"] | "backup"): Promise<Outcome> {
-  const { delivery, unseal, statefulSet, raftSource } = whole;
-  const setup = { delivery, unseal, statefulSet, ...(raftSource && { raftSource }) };
+  const { delivery, unseal, statefulSet, raftSource, onPebbleDb } = whole;
+  const setup = {
+    delivery,
+    unseal,
+    statefulSet,
+    ...(raftSource && { raftSource }),
+    ...(onPebbleDb && { onPebbleDb }),
+  };
   const key = JSON.stringify([setup, run]);
   const plan: RunPlan | undefined = run === "backup" ? undefined : RUNS[run];
   const outcome =

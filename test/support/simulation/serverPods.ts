@@ -11,6 +11,7 @@ import { addPod, NS, STATEFUL_SET, usage, type GateFixture } from "../fixtures/g
 import type { Server, Servers } from "./servers.ts";
 import type { Volume } from "./volume.ts";
 import { CONFIG_KEY } from "../../../components/chart/objects.ts";
+import { PEBBLEDB_FENCE } from "../../../components/sources/pebbleDb/pebbleDb.ts";
 
 export const CONFIG_MAP = `${NS}/configmaps/openbao-config`;
 const REVISION = "controller-revision-hash";
@@ -150,13 +151,18 @@ export class ServerPods {
 
   private startServer(n: number, storage = this.storage()): void {
     const { hasGuard, hasFence, file, raft } = this.volume;
-    const crashes = n === 0 && storage === "raft" && hasGuard;
-    const isFenced = n === 0 && storage === "file" && hasFence;
+    const meetsFence = n === 0 && storage === "file" && hasFence;
+    // A server exits at the fence of PebbleDB, and waits at that of file storage.
+    const isFenced = meetsFence && !this.servers.onPebbleDb;
+    const crashes = meetsFence ? !isFenced : n === 0 && storage === "raft" && hasGuard;
     const ready = !crashes && !isFenced && this.isReadyWhileSealed;
     const state = crashes
       ? { state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: { terminated: { exitCode: 1 } } }
       : { state: { running: {} } };
-    this.logs.set(`${pathOf(n)}/log`, crashes ? "invalid database" : isFenced ? FENCE_TEXT : "");
+    this.logs.set(
+      `${pathOf(n)}/log`,
+      isFenced ? FENCE_TEXT : meetsFence ? PEBBLEDB_FENCE : crashes ? "invalid database" : "",
+    );
     this.kube.patch(pathOf(n), {
       status: {
         phase: "Running",

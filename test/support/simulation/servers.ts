@@ -10,6 +10,7 @@ import { modelContent, ModelOpenBao } from "../fakes/modelOpenBao.ts";
 import { ROOT_TOKEN } from "../fixtures/gateFixture.ts";
 import { packed, snapshotParts } from "../fixtures/snapshotFile.ts";
 import type { Store } from "./volume.ts";
+import { PEBBLEDB_VERSION } from "../../../rehearsal/objects/names.ts";
 
 export interface Server {
   readonly storage: "file" | "raft";
@@ -44,7 +45,11 @@ export class Servers {
   private leader = "openbao-0";
   private readonly hasAutoUnseal: boolean;
 
-  constructor(hasAutoUnseal: boolean) {
+  /** True if the old store, which is "file" in this model, is a PebbleDB store. */
+  readonly onPebbleDb: boolean;
+
+  constructor(hasAutoUnseal: boolean, onPebbleDb: boolean) {
+    this.onPebbleDb = onPebbleDb;
     this.hasAutoUnseal = hasAutoUnseal;
   }
 
@@ -153,6 +158,10 @@ export class Servers {
         ...base.seal,
         sealed,
         initialized: store !== undefined,
+        ...(this.onPebbleDb && {
+          version: PEBBLEDB_VERSION,
+          storage_type: storage === "raft" ? storage : "pebbledb",
+        }),
         ...(sealed && { cluster_id: undefined }),
         ...(this.hasAutoUnseal && { type: "transit", recovery_seal: true }),
       },

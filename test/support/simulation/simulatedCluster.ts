@@ -18,6 +18,7 @@ import { Services } from "./services.ts";
 import { Volume } from "./volume.ts";
 import { LABELS } from "../fixtures/workloadObjects.ts";
 import { CONFIG_KEY } from "../../../components/chart/objects.ts";
+import { PEBBLEDB_VERSION, openBaoImage } from "../../../rehearsal/objects/names.ts";
 
 export const SETUPS = {
   delivery: ["flux", "helm", "argocd", "external"],
@@ -31,6 +32,8 @@ export const RAFT_SOURCES = ["standalone", "ha"] as const;
 export type Setup = { readonly [Key in keyof typeof SETUPS]: (typeof SETUPS)[Key][number] } & {
   /** The chart's mode, if the server is one Raft node with a name of its own. Otherwise it is on file storage. */
   readonly raftSource?: (typeof RAFT_SOURCES)[number];
+  /** True if the server is on PebbleDB instead, with OpenBao 2.7. */
+  readonly onPebbleDb?: boolean;
 };
 
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
@@ -79,11 +82,12 @@ export class SimulatedCluster {
   constructor(setup: Setup) {
     this.setup = setup;
     const { kube, volume } = this;
-    this.servers = new Servers(setup.unseal === "auto-unseal");
+    this.servers = new Servers(setup.unseal === "auto-unseal", setup.onPebbleDb === true);
     // With the chart's default probe, a sealed server is not ready. One set-up stands for the users of another probe.
     const isReadyWhileSealed = setup.unseal === "key Secret";
     if (!isReadyWhileSealed) this.useDefaultProbe();
     if (setup.raftSource !== undefined) this.useRaft(setup.raftSource);
+    if (setup.onPebbleDb === true) this.usePebbleDb();
     this.oldValues = at(kube.peek(RELEASE), "spec", "values") as Record<string, unknown>;
     this.pods = new ServerPods(this.fixture, volume, this.servers, isReadyWhileSealed);
     this.services = new Services(kube, this.servers);
@@ -117,7 +121,7 @@ export class SimulatedCluster {
     kube.onWrite(({ path }) => /statefulsets|applications/.test(path) && this.pods.reconcile());
   }
 
-  /** Returns false if the old server runs on file storage, and its next pod would start on neither store. */
+  /** Returns false if the old server runs on its old store, and its next pod would start on neither store. */
   survivesRestart(): boolean {
     const isAhead = textAt(this.kube.peek(CONFIG_MAP), "data", CONFIG_KEY)!.includes('storage "raft"');
     const { spec } = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!;
@@ -233,6 +237,17 @@ export class SimulatedCluster {
     const server = mode === "ha" ? { standalone: null, ha } : standalone;
     this.fixture.patch(RELEASE, { spec: { values: { server } } });
     this.volume.raft = { writes: [], nodeId: NODE_NAME };
+  }
+
+  private usePebbleDb(): void {
+    const onFiles = textAt(this.kube.peek(RELEASE), "spec", "values", "server", "standalone", "config")!;
+    const config = onFiles.replace(/"file"( \{\s+path = "[^"]+)/, '"pebbledb"$1/pebbledb');
+    this.fixture.patch(RELEASE, {
+      spec: { values: { server: { image: { tag: PEBBLEDB_VERSION }, standalone: { config } } } },
+    });
+    const [server] = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
+    const containers = [{ ...server, image: openBaoImage(PEBBLEDB_VERSION) }];
+    this.kube.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
   }
 
   private applyConfigMap(values: object): void {

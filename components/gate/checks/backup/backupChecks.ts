@@ -43,7 +43,7 @@ export const backupChecks: readonly Check[] = [
     waivable: true,
     examines: "Jobs and CronJobs in the namespace that take Raft snapshots, and the server's storage type",
     judge: (state) => {
-      const expected = "no Job that takes Raft snapshots, because file storage does not support them";
+      const expected = "no Job that takes Raft snapshots, because only Raft supports them";
       if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
       if (server0(state)?.seal.storageType === "raft") return notApplicable("the store is on Raft");
       return judgeObserved(state.cronJobs, expected, (cronJobs) =>
@@ -99,7 +99,7 @@ export const backupChecks: readonly Check[] = [
     stage: "backup",
     hazard: {
       ids: ["F76"],
-      loss: "OpenBao 2.6.2 panics when such a namespace is unsealed on Raft after the migration, and the namespace's mounts are lost. The trial migration cannot unseal the namespace to repair that",
+      loss: "the trial migration cannot unseal such a namespace, so nothing proves that it opens on Raft. OpenBao 2.6.2 panics there, and loses the namespace's mounts",
     },
     severity: "block",
     waivable: false,
@@ -107,7 +107,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) =>
       state.method.copiesEntries
         ? judgeNamespaces(state, "no OpenBao namespace with a seal of its own", ({ by }) => by !== "lock")
-        : notApplicable("the store is not on the old storage"),
+        : notApplicable("this migration method does not copy the store"),
     remedy:
       "Copy the content of that namespace into one without a seal, or export it. Then delete the namespace while it is unsealed, and create it again after the migration.",
   },

@@ -9,6 +9,7 @@ import { hasStopped, server0 } from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { fail, notApplicable, type Check } from "../check.ts";
 import { storeKeysAndWaive, writePolicy } from "../shared/remedyParts.ts";
+import { isSource } from "../../../sources/sourceKinds.ts";
 
 /**
  * Checks for data that a Raft leader keeps in its memory although it has failed to store it. If the mounts cannot be read
@@ -27,14 +28,15 @@ export const memoryChecks: readonly Check[] = [
     alsoRollback: true,
     rollbackModes: ["keep-writes", "one-node"],
     examines:
-      "the transit mounts of a Raft leader that runs with the cache. It only warns unless the run may stop that server or change the leader",
+      "the transit mounts of a Raft leader or a server on PebbleDB that runs with the cache. It only warns unless the run may stop that server or change the leader",
     judge: (state, config) => {
       if (!state.cachingMounts.known) return notApplicable("no active server has listed its mounts");
-      if (state.cachingMounts.value === undefined) return notApplicable("no Raft leader caches transit keys");
+      if (state.cachingMounts.value === undefined)
+        return notApplicable("no server on Raft or PebbleDB caches transit keys");
       return {
         ...fail(
           describeCachedKeys(state.cachingMounts.value),
-          "no transit mount that caches its keys on Raft",
+          "no transit mount that caches its keys on Raft or PebbleDB",
         ),
         isOnlyWarning: !mayChangeLeader(state, config),
       };
@@ -74,6 +76,7 @@ export const memoryChecks: readonly Check[] = [
 
 function mayChangeLeader(state: ClusterState, config: MigrationConfig): boolean {
   const mode = requestedRollbackMode(config);
+  if (mode !== undefined && isSource(server0(state)?.seal.storageType)) return false;
   if (mode !== undefined) return mode !== "one-node" || server0(state)?.isLeader !== true;
   const due = dueStages(state, config);
   return (

@@ -40,9 +40,8 @@ import {
   hasLanded,
   migrationIn,
 } from "../../derived/progress.ts";
-import type { MigrationState } from "../../../run/state/migrationState.ts";
-import { isSource } from "../../../sources/sourceKinds.ts";
-import { FILE_STORAGE } from "../../../sources/fileStorage/fileStorage.ts";
+import { type MigrationState, isOldStorage } from "../../../run/state/migrationState.ts";
+import { FILE_STORAGE, FILES_AT_ROOT } from "../../../sources/fileStorage/fileStorage.ts";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",
@@ -136,7 +135,7 @@ export const rollbackChecks: readonly Check[] = [
             finishRollback(migrationIn(state)),
           );
         if (migrationIn(state).hasRaftLeader) return pass("the cluster has a leader", expected);
-        const isOnOldStore = isSource(server0(state)?.seal.storageType);
+        const isOnOldStore = isOldStorage(migrationIn(state), server0(state)?.seal.storageType);
         if (rollbackMode === "one-node" && (isOnOldStore || !state.method.keepsStore))
           return isOnOldStore
             ? fail("the server runs on the old storage", "a Raft cluster with a leader", [
@@ -259,7 +258,7 @@ export const rollbackChecks: readonly Check[] = [
     rollbackModes: TO_OLD_STORAGE,
     hazard: {
       ids: ["I18", "F38"],
-      loss: "the rollback would stop OpenBao, and then find no file storage on the volume",
+      loss: "the rollback would stop OpenBao, and then find no old store on the volume",
     },
     severity: "block",
     waivable: true,
@@ -345,7 +344,7 @@ export const rollbackChecks: readonly Check[] = [
     rollbackModes: TO_OLD_STORAGE,
     hazard: {
       ids: ["I12", "F39"],
-      loss: "openbao-0 would not start on its file storage, because OpenBao 2.7 has none, and chart 0.30 selects PebbleDB by default",
+      loss: "openbao-0 would not start on its old store, because the image or the default config of another chart does not fit its storage",
     },
     severity: "block",
     waivable: true,
@@ -353,7 +352,7 @@ export const rollbackChecks: readonly Check[] = [
     examines: `the chart that the rollback applies, ${VALUES.imageTag} and ${VALUES.standaloneConfig} in the Helm values and in Helm's history, and the pods' images`,
     judge: judgeWayBack,
     remedy: (config) => [
-      `Set ${VALUES.imageTag} to the full version that the servers run, if that is older than 2.7. The rollback sets the server config itself.`,
+      `Set ${VALUES.imageTag} to the full version that the old server ran. The rollback sets the server config itself.`,
       deliveryOf(config).applyValues,
     ],
   },
@@ -390,7 +389,7 @@ function isJournalLostAfterLanding(
   { mode, keepsOriginalValues }: ReleaseView,
   { oldStore, rollback }: MigrationState,
 ): boolean {
-  const isOnOldStore = isSource(server0(state)?.seal.storageType);
+  const isOnOldStore = isOldStorage(migrationIn(state), server0(state)?.seal.storageType);
   return (
     mode === "raft" &&
     !keepsOriginalValues &&
@@ -401,9 +400,16 @@ function isJournalLostAfterLanding(
 }
 
 function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
-  const expected = "a server config for file storage, and an OpenBao before 2.7";
-  const isOnOldStore = isSource(server0(state)?.seal.storageType);
-  if (isOnOldStore && isSource(valueOr(state.renderedStorage, undefined) ?? FILE_STORAGE.type))
+  const { kind } = migrationIn(state).oldStore.source ?? FILES_AT_ROOT;
+  const expected = `a server config for ${kind.name}, and OpenBao ${kind.neededVersion}`;
+  const isOnOldStore = isOldStorage(migrationIn(state), server0(state)?.seal.storageType);
+  if (
+    isOnOldStore &&
+    isOldStorage(
+      migrationIn(state),
+      valueOr(state.renderedStorage, undefined) ?? server0(state)?.seal.storageType,
+    )
+  )
     return notApplicable("the server runs on the old storage");
   return judgeExisting(state.wayBack, "the release", expected, ({ chart, pinned, obstacle }) => {
     if (obstacle !== undefined) return fail(obstacle.why, expected, obstacle.remedy);

@@ -88,7 +88,7 @@ export const configChecks: readonly Check[] = [
             applyValues(config),
           ]
         : [
-            `Move the storage block into ${VALUES.standaloneConfig}, and delete it from the other file. File storage has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with ${VALUES.extraVolumes}. Remove the named variables from ${VALUES.extraEnvironmentVars}.`,
+            `Move the storage block into ${VALUES.standaloneConfig}, and delete it from the other file. That block has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with ${VALUES.extraVolumes}. Remove the named variables from ${VALUES.extraEnvironmentVars}.`,
             keepRest(VALUES.standaloneConfig, VALUES.extraVolumes),
             applyValues(config),
           ],

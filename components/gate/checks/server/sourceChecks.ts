@@ -130,7 +130,7 @@ export const sourceChecks: readonly Check[] = [
         if (good) return pass(found, expected);
         if (isSource(storageType))
           return fail(found, expected, [
-            "File storage is copied by the default migration method:",
+            "This storage is copied by the default migration method:",
             setConfig({ carry: "migrate" }),
           ]);
         return replicas === 1 && peers === 1
@@ -142,7 +142,8 @@ export const sourceChecks: readonly Check[] = [
           : fail(found, expected, "The server is a Raft cluster already, so there is nothing to migrate.");
       });
     },
-    remedy: "Set config key carry to migrate for file storage, and to none or restore for one node on Raft.",
+    remedy:
+      "Set config key carry to migrate for file storage and PebbleDB, and to none or restore for one node on Raft.",
   },
   // See openbao-helm values.yaml (OnDelete); devantler-tech/platform#1982, devantler-tech/platform#1965.
   {
@@ -156,7 +157,7 @@ export const sourceChecks: readonly Check[] = [
     waivable: false,
     examines: "the mode in the release's Helm values, against the storage type of the running server",
     judge: (state, { helmRelease }) => {
-      const expected = `standalone values on storage file, or ${pathOf(VALUES.raft).slice(1).join(".")} values on storage raft`;
+      const expected = `standalone values on the old storage, or ${pathOf(VALUES.raft).slice(1).join(".")} values on storage raft`;
       // Check server-config no longer runs once the data is on Raft, but each run still converts the
       // standalone server config to a Raft config. So an error in that conversion has to be reported here.
       const fault = valueOr(state.serverConfig, undefined)?.fault;

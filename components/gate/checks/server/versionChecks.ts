@@ -18,6 +18,7 @@ import {
   selectsRaft,
   isDataMigrated,
   server0,
+  migrationIn,
 } from "../../derived/progress.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
 import { isStandalone } from "../../derived/raftSource.ts";
@@ -28,7 +29,7 @@ import { askToSet } from "../../../config/remedy.ts";
 import { applyValues, restartServer } from "../shared/remedyParts.ts";
 import { isExact, plainVersion, versionNumbers } from "../../../text/version.ts";
 import { VALUES } from "../../../chart/values.ts";
-import { isFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
+import { isFileStorage, FILES_AT_ROOT } from "../../../sources/fileStorage/fileStorage.ts";
 
 const REFUSED = "check source-supported refuses this server";
 /** OpenBao 2.7 has removed file storage, seals and plugins, so that upgrade belongs after the migration. */
@@ -224,7 +225,8 @@ export const versionChecks: readonly Check[] = [
 /** Returns true if the server's file storage depends on the chart's default config. */
 function needsDefaultConfig(state: ClusterState): boolean {
   const hasOwnConfig = valueOr(state.release, undefined)?.hasStandaloneConfig === true;
-  const mayReturn = state.method.copiesEntries && cutoverIsUnderWay(state);
+  const isFromFiles = isFileStorage((migrationIn(state).oldStore.source ?? FILES_AT_ROOT).kind.type);
+  const mayReturn = state.method.copiesEntries && cutoverIsUnderWay(state) && isFromFiles;
   return !hasOwnConfig && (mayReturn || isFileStorage(server0(state)?.seal.storageType));
 }
 

@@ -13,7 +13,7 @@ import { tagOf } from "../../../openbao/imageTag.ts";
 import { hasFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 import { isTagOlder } from "../../diagnosis/storeVersion.ts";
 import { unsealCommand } from "../../diagnosis/remedies.ts";
-import { classifyStorage } from "../../../sources/sourceKinds.ts";
+import { classifyStorage, sourceKind } from "../../../sources/sourceKinds.ts";
 
 /** Returns the sentence that tells the user how to apply changed Helm values with their delivery tool. */
 export function applyValues(config: MigrationConfig): string {
@@ -109,5 +109,7 @@ export function startsOn(state: ClusterState, storage: string): boolean {
   if (storageInValues !== storage || (state.renderedStorage.value ?? storage) !== storage) return false;
   if (storage === "raft") return true;
   const { text: tagInValues = "" } = release.imageTag;
+  const kind = sourceKind(storage);
+  if (kind?.isDatabase === true) return ![tagOf(set.image), tagInValues].some((tag) => kind.isMissingIn(tag));
   return hasFileStorage(tagOf(set.image)) && (tagInValues === "" || hasFileStorage(tagInValues));
 }

@@ -8,7 +8,11 @@ import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from ".
 import { isStandalone } from "../../derived/raftSource.ts";
 import { isAtLeast } from "../../../text/version.ts";
 import { VALUES } from "../../../chart/values.ts";
+import { sourceKind } from "../../../sources/sourceKinds.ts";
 
+const NAMES_OF_RAFT = /^(?:raft|vault\.db|node-id|\.openbao-raft-migration)(?:\/|$)/;
+const IN_MEMORY =
+  "DO NOT RESTART THE SERVER: the store would be lost, and no tool can copy it. Install a server with a volume, and copy your secrets to it through the API.";
 const BEGUN = "the cutover has stopped the old server";
 
 /** Checks where the store is located, and which other pods can access its files. */
@@ -45,7 +49,13 @@ export const storeLocationChecks: readonly Check[] = [
       // With the migration method "none", which keeps the existing Raft store, no Job reads the store, so it
       // may stay in a subfolder. But only OpenBao 2.7 and later create that folder on a follower's empty volume.
       const createsFolder = isAtLeast(server0(state)?.seal.version ?? "", "2.7");
-      const mayStay = state.method.keepsStore && (replicas === 1 || place.isPrepared || createsFolder);
+      // The Jobs find a database in any folder whose name Raft's files do not need.
+      const isDatabase = sourceKind(valueOr(state.renderedStorage, undefined))?.isDatabase === true;
+      const mayStay = isDatabase
+        ? !NAMES_OF_RAFT.test(folder)
+        : state.method.keepsStore && (replicas === 1 || place.isPrepared || createsFolder);
+      if (isDatabase && path.endsWith("/:memory:"))
+        return fail("the store is only in the server's memory", expected, IN_MEMORY);
       if (on === "data" && !place.isOwn && (folder === "" || mayStay)) {
         if (!place.hasMover) return pass(path, expected);
         const remedy = [

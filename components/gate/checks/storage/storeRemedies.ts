@@ -97,7 +97,7 @@ function moverContainer(
   const script = [
     "umask 077; cd /new",
     "if [ ! -d .store ]; then",
-    '  if [ -e core ] || [ -e vault.db ]; then echo "the data volume holds another store"; exit 1; fi',
+    '  if [ -e core ] || [ -e vault.db ] || [ -e CURRENT ]; then echo "the data volume holds another store"; exit 1; fi',
     ...collect.map((line) => `  ${line}`),
     "fi",
     'for f in .store/*; do [ ! -e "$f" ] || mv "$f" .; done',

@@ -21,6 +21,7 @@ import {
   hasLanded,
   hasLeftOldStore,
   migrationIn,
+  server0,
 } from "../../derived/progress.ts";
 import { hasRun, isSetAside } from "../../../run/setAside.ts";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
@@ -45,6 +46,7 @@ import { claimSizeCheck } from "./claimSizeCheck.ts";
 import { headlessService } from "../../../chart/objects.ts";
 import { VALUES } from "../../../chart/values.ts";
 import { FILE_STORAGE } from "../../../sources/fileStorage/fileStorage.ts";
+import { sourceKind } from "../../../sources/sourceKinds.ts";
 
 const GIB = 1024 ** 3;
 /**
@@ -369,8 +371,9 @@ export const volumeChecks: readonly Check[] = [
     examines: "the kubelet's usage statistics for the claim data-<release>-0",
     judge: (state, { release }) => {
       const copies = state.method.copiesEntries;
+      const { roomFactor } = sourceKind(server0(state)?.seal.storageType) ?? FILE_STORAGE;
       const expected = copies
-        ? `free space for the backup copy, the Raft store and its log: ${FILE_STORAGE.roomFactor} times the used space`
+        ? `free space for the backup copy, the Raft store and its log: ${roomFactor} times the used space`
         : "free space for a new Raft store next to the old one: as much as is used now, plus Raft's log";
       if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
       if (state.method.keepsStore) return notApplicable("this migration method does not copy the store");
@@ -398,8 +401,11 @@ export const volumeChecks: readonly Check[] = [
             `the volume shares a disk with ${formatGib(use.availableBytes)} free; ${fallbackNote}`,
           );
         }
-        const needed = (copies ? FILE_STORAGE.roomFactor : 1) * use.usedBytes + RAFT_FLOOR;
+        const needed = (copies ? roomFactor : 1) * use.usedBytes + RAFT_FLOOR;
         const found = `${formatGib(use.availableBytes)} free, ${formatGib(needed)} needed`;
+        // The used space includes any outdated files from before a conversion, which are far larger than the database.
+        if (use.availableBytes < needed && sourceKind(server0(state)?.seal.storageType)?.isDatabase === true)
+          return notApplicable(`the volume may also have other files; ${fallbackNote}`);
         return use.availableBytes >= needed ? pass(found, expected) : fail(found, expected);
       });
     },

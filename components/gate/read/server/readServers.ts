@@ -16,6 +16,7 @@ import { requireKeyFileToken } from "../../../openbao/keys/keySource.ts";
 import { mountsWithPodToken, type FileSizes } from "../../../server/reviewerTokens.ts";
 import type { Concealed, Credential } from "../../../openbao/keys/concealed.ts";
 import { isFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
+import { sourceKind } from "../../../sources/sourceKinds.ts";
 
 /**
  * The status that one server reported, or the reason why it did not answer. `requestFailure` is the kind of failure,
@@ -96,10 +97,13 @@ export function readServers(
     token: view,
     affectedMounts,
     podTokenMounts,
-    cachingMounts: Promise.all([isOnRaft, affectedMounts]).then(([onRaft, mounts]) => {
+    cachingMounts: Promise.all([isOnRaft, servers, affectedMounts]).then(([onRaft, answers, mounts]) => {
       if (!mounts.known) return mounts;
       const transit = mounts.value["transit-cache"];
-      if (!onRaft || transit === undefined) return known(undefined);
+      const isOnDatabase = Object.values(answers).some(
+        (one) => one.known && sourceKind(one.value.seal.storageType)?.isDatabase === true,
+      );
+      if (!(onRaft || isOnDatabase) || transit === undefined) return known(undefined);
       return ask("OpenBao's config", async (bao, token) =>
         (await runsWithCache(bao, token)) ? transit : undefined,
       );

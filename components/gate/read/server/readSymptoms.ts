@@ -141,7 +141,7 @@ function mayBeOnWrongStore(answer: ServerAnswer | undefined, migration: Migratio
   );
 }
 
-/** True if stage backup has found the data in file storage, and the cutover has not begun. */
+/** True if stage backup has found the data in the old store, and the cutover has not begun. */
 export function wasOnSourceAtBackup(migration: MigrationState): boolean {
   return migration.step("file-copy").isDone && !migration.step(["pause", "stop"]).hasRun;
 }

@@ -2,9 +2,10 @@ import { posix } from "node:path";
 import { at, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
 import { serverContainer } from "../../../cluster/serverContainer.ts";
 import { ownVolumes } from "../../../openbao/config/volumePaths.ts";
+import { DATA_PATH } from "../../../chart/defaults.ts";
 
 /** The name of the chart's claim template for the data volume, and the default mount path of that volume. */
-const DATA = { name: "data", at: "/openbao/data" };
+const DATA = { name: "data", at: DATA_PATH };
 /**
  * The name of the init container that the remedy of check store-place tells the user to add for one start, to
  * move the store to the data volume.

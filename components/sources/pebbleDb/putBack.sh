@@ -1,0 +1,95 @@
+# shellcheck shell=sh
+# The parts of rollbackAside.sh that depend on PebbleDB. To keep the writes, it builds a new store from Raft, verifies it on the
+# volume, and then exchanges the files of both stores under the fence, which rollbackAside.sh lifts last.
+#
+# Marker files in $KEEP, in the order in which they are written
+#   outgoing/        The new store.
+#   returning        The number of its entries. It shows that the new store is verified and on the disk.
+#   replaced-store/  The files of the old store. The folder gets this name when it has all of them.
+# It reads tables.replaced (trial.sh), and the marker files of promote.sh.
+
+# shellcheck source=components/sources/pebbleDb/entries.sh
+. /job/entries.sh
+# shellcheck source=components/sources/pebbleDb/carriedFiles.sh
+. /job/carriedFiles.sh
+# shellcheck source=components/sources/pebbleDb/fromRaft.sh
+. /job/fromRaft.sh
+
+EXIT_OLD_STORE_DAMAGED=47
+
+comparison=unknown
+
+# Succeeds if the old store must not serve again, even if Raft has no new write. A store whose mount tables the trial had to repair
+# would lose mounts at its next start.
+is_old_store_unfit() {
+  [ "$comparison" = damaged ] || { [ "$comparison" = intact ] && [ -f "$KEEP/tables.replaced" ]; }
+}
+
+# Builds the new store in outgoing/, unless the old store has every write.
+carry_back() {
+  rm -rf "$KEEP/outgoing"
+  [ -f "$DATA/vault.db" ] && ! has_guard && { is_raft_store_used || is_old_store_unfit; } || return 0
+  extract_installed_store
+  has_raft_writes || is_old_store_unfit || return 0
+  remove_raft_entries
+  require_room_for_store
+  write_manifest "$FILES" "$WORK/files.manifest" || refuse_new_store
+  make_store_from "$FILES"
+  rm -rf "$FILES" &
+  # shellcheck disable=SC2016 # The inner shell expands its arguments.
+  mkdir "$KEEP/outgoing" && list_files "$WORK/file" | on_names "$WORK/file" /bin/sh -c 'exec cp "$@" "$0/"' "$KEEP/outgoing" 2> /dev/null &&
+    flush "$KEEP/outgoing"/* "$KEEP/outgoing" || { rm -rf "$KEEP/outgoing" && finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
+  wait "$!"
+  read_entries "$KEEP/outgoing" "$WORK/again" && write_manifest "$WORK/again" "$WORK/outgoing.manifest" &&
+    cmp -s "$WORK/files.manifest" "$WORK/outgoing.manifest" || refuse_new_store
+  set_fence
+  for name in replaced-store replaced-store.partial; do move_aside "$KEEP/$name"; done
+  echo "$copied" > "$KEEP/returning.partial"
+  flush "$KEEP/returning.partial" "$KEEP"
+  mv "$KEEP/returning.partial" "$KEEP/returning"
+  flush "$KEEP"
+}
+
+refuse_new_store() {
+  rm -rf "$KEEP/outgoing"
+  finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-to-volume-differs\",\"why\":\"$(classify_failure "$FILES.log")\"}"
+}
+
+# Does steps 1 and 2 of rollbackAside.sh, and sets $digest for it.
+# shellcheck disable=SC2034
+examine_stores() {
+  complete_promotion
+  if [ -f "$KEEP/carried" ] && [ -f "$KEEP/carried.manifest" ]; then
+    compare_files
+    [ "$comparison" != written ] || refuse_if_raft_is_used
+    digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
+  fi
+  if [ -n "${KEEP_WRITES:-}" ]; then carry_back; fi
+  [ ! -f "$KEEP/returning" ] || return 0
+  [ "$comparison" != damaged ] || finish "$EXIT_OLD_STORE_DAMAGED" '{"problem":"old-store-damaged"}'
+  has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
+  # Only a user who has chosen to give up writes may start a server on such a store.
+  [ -z "${KEEP_WRITES:-}" ] || require_whole_log
+}
+
+# Moves the store's files from folder $1 to folder $2.
+move_files() {
+  # shellcheck disable=SC2016 # The inner shell expands its arguments.
+  list_files "$1" | on_names "$1" /bin/sh -c 'exec mv -f "$@" "$0/"' "$2"
+  flush "$2" "$1"
+}
+
+# Replaces the old store with the new one. After a crash, it can simply run again.
+exchange() {
+  if [ ! -d "$KEEP/replaced-store" ]; then
+    mkdir -p "$KEEP/replaced-store.partial"
+    move_files "$STORE" "$KEEP/replaced-store.partial"
+    # No server may start on the old store in its new place either.
+    cp "$FENCE" "$KEEP/replaced-store.partial/"
+    mv "$KEEP/replaced-store.partial" "$KEEP/replaced-store"
+    flush "$KEEP"
+  fi
+  move_files "$KEEP/outgoing" "$STORE"
+  # These tables were repaired for the old store.
+  rm -f "$KEEP/tables.replaced"
+}
