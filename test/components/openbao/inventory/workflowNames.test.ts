@@ -7,10 +7,19 @@ import { TokenRefused } from "../../../../components/openbao/inventory/inventory
 
 const TOP = "sys/workflows/manage/";
 const WORKFLOWS = ["shop", "shop/eu/look", "shop/pay"];
+/** What OpenBao 2.7.4 lists in each folder. */
+const WHOLE_PATHS = {
+  "": ["shop", "shop/"],
+  "shop/": ["shop/eu/", "shop/pay"],
+  "shop/eu/": ["shop/eu/look"],
+};
 
-/** At a LIST of the workflows, the server closes the connection, as OpenBao 2.6 does. */
-async function inventoryOf(scanStatus: number) {
-  const more = Object.fromEntries(WORKFLOWS.map((name) => [`GET ${TOP}${name}`, { workflow: name }]));
+/** @param lists the keys of each folder. At any other LIST, the server closes the connection, as OpenBao 2.6 does. */
+async function inventoryOf(scanStatus: number, lists: Record<string, string[]> = {}) {
+  const more = Object.fromEntries([
+    ...WORKFLOWS.map((name) => [`GET ${TOP}${name}`, { workflow: name }]),
+    ...Object.entries(lists).map(([folder, keys]) => [`LIST ${TOP}${folder}`, { keys }]),
+  ]) as Record<string, object>;
   const bao = new ModelOpenBao({ ...modelContent(), hasPlugin: false, more });
   const request = bao.request.bind(bao);
   bao.request = (method, path, call) => {
@@ -19,7 +28,7 @@ async function inventoryOf(scanStatus: number) {
         status: scanStatus,
         body: { data: scanStatus === 200 && { keys: WORKFLOWS } },
       });
-    const isFatal = method === "LIST" && path.startsWith(`/v1/${TOP}`);
+    const isFatal = method === "LIST" && path.startsWith(`/v1/${TOP}`) && !more[`LIST ${path.slice(4)}`];
     return isFatal ? Promise.reject(new OpenBaoUnreachable("socket hang up")) : request(method, path, call);
   };
   const { entries, notCompared } = await takeInventory(bao, "token", { hmacKey: Buffer.alloc(32, 1) });
@@ -34,7 +43,13 @@ describe("the inventory's workflows", () => {
   it("include those in folders, which a scan finds", async () =>
     assert.deepEqual(await inventoryOf(200), ALL));
 
-  it("are refused if the token may not scan", () => assert.rejects(inventoryOf(403), TokenRefused));
+  it("are listed folder by folder on OpenBao 2.7.3 and newer, if the token may not scan", async () =>
+    assert.deepEqual(await inventoryOf(403, WHOLE_PATHS), ALL));
+
+  it("are refused if the token may not scan, and the server cannot list a folder", async () => {
+    await assert.rejects(inventoryOf(403), TokenRefused);
+    await assert.rejects(inventoryOf(403, { "": ["shop", "shop"] }), TokenRefused);
+  });
 
   it("are reported as not compared if the scan fails", async () =>
     assert.deepEqual((await inventoryOf(500)).notCompared, [`${TOP} (LIST answered 500)`]));
