@@ -66,7 +66,7 @@ examine_stores() {
   fi
   if [ -n "${KEEP_WRITES:-}" ]; then carry_back; fi
   [ ! -f "$KEEP/returning" ] || return 0
-  [ "$comparison" != damaged ] || finish "$EXIT_OLD_STORE_DAMAGED" '{"problem":"old-store-damaged"}'
+  ! is_old_store_unfit || finish "$EXIT_OLD_STORE_DAMAGED" '{"problem":"old-store-damaged"}'
   has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
   # Only a user who has chosen to give up writes may start a server on such a store.
   [ -z "${KEEP_WRITES:-}" ] || require_whole_log
