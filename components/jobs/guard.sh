@@ -20,7 +20,7 @@ require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp cut date df grep mkdir mv rm s
 
 # The fence file is set even if the old store is gone, as it is after stage cleanup. It then keeps a server with the old
 # configuration from being initialised as an empty one.
-[ "$GUARD" = file ] || has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
+[ "$GUARD" != raft ] || has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
 case $GUARD in
   raft)
     remove_partial_copies || true

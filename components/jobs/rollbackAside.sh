@@ -117,4 +117,5 @@ flush "$DATA" "$ASIDE" "$KEEP/rolled-back" "$KEEP"
 [ "$ROLE" != first ] || flush "${FENCE%/*}"
 kept=
 [ ! -f "$ASIDE/returning" ] || read -r kept < "$ASIDE/returning"
+[ "$kept" != rebuilt ] || kept='' facts=$facts',"rebuilt":true'
 finish "$EXIT_OK" "{\"aside\":\"$(basename "$ASIDE")\",\"moved\":$moved,\"manifest\":\"$digest\"${kept:+,\"kept\":$kept}$facts}"

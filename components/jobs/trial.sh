@@ -65,6 +65,9 @@ remove_partial_copies || finish "$EXIT_NO_SPACE" "$not_copied"
 has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
 frozen_at=$(date +%s)
 freeze_entries
+hash_source_tables "$COPY" > "$WORK/tables"
+hash_mount_tables "$COPY" > "$WORK/tables.joined"
+prepare_entries
 build_isolated_view "$COPY"
 
 # Logs the result $1, runs a server on the copy in the old storage, and ends the script.
@@ -96,8 +99,7 @@ checked_at=$(date +%s)
 copy_to_files
 saved_tables=0
 rm -rf "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
-hash_source_tables "$COPY" > "$WORK/tables"
-if hash_mount_tables "$COPY" | grep -q '  namespaces/'; then
+if grep -q '  namespaces/' "$WORK/tables.joined"; then
   (cd "$WORK/back" && for folder in core namespaces/*/core; do
     for name in mounts auth local-mounts local-auth; do
       [ ! -d "$folder/$name" ] || { mkdir -p "$KEEP/tables.partial/$folder" && cp -R "$folder/$name" "$KEEP/tables.partial/$folder/"; } || exit

@@ -2,6 +2,7 @@ import { listNamespaces } from "./namespaces.ts";
 import type { OpenBao, OpenBaoReply } from "./openBaoClient.ts";
 import { record, sealStatus, unexpected } from "./openBaoStatus.ts";
 import type { Credential } from "./keys/concealed.ts";
+import type { Mount } from "./passiveEngines.ts";
 
 /** The mount tables that each namespace can have. */
 const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;
@@ -14,9 +15,14 @@ const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;
  * gone. If the server is not affected, nothing is written.
  * @param bao a server with `raw_storage_endpoint` that has been unsealed for the first time and has no other
  * clients
+ * @param live the mounts of the real server, if it has run on these tables. It may have disabled a misplaced mount since.
  * @returns the number of repaired entries
  */
-export async function repairMountTables(bao: OpenBao, token: Credential): Promise<number> {
+export async function repairMountTables(
+  bao: OpenBao,
+  token: Credential,
+  live?: readonly Pick<Mount, "storage">[],
+): Promise<number> {
   const raw = new RawStorage(bao, token);
   const children = (await listNamespaces(bao, token)).filter(({ storage }) => storage !== "");
   const storageOf = new Map(children.map(({ id, storage }) => [id, storage]));
@@ -26,7 +32,8 @@ export async function repairMountTables(bao: OpenBao, token: Credential): Promis
       const value = await raw.read(`core/${table}/${mount}`);
       const storage = storageOf.get(namespaceOf(value));
       if (storage === undefined) continue;
-      await raw.write(`${storage}core/${table}/${mount}`, value);
+      const isDisabled = live?.some((one) => one.storage.endsWith(`/${mount}`)) === false;
+      if (!isDisabled) await raw.write(`${storage}core/${table}/${mount}`, value);
       await raw.remove(`core/${table}/${mount}`);
       repaired++;
     }

@@ -46,17 +46,6 @@ export function methodRefusal(
 const OTHER_METHOD = `a rollback works only for a migration from a storage other than Raft, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place), and any other store is where it was. Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
 
 /**
- * Returns why the old store must not serve again, if it is a PebbleDB store whose mount tables the migration had to repair for
- * Raft. Its server would lose mounts at the next start.
- */
-export function unfitStoreRefusal({ oldStore, step }: MigrationState): string | undefined {
-  return oldStore.source?.kind.isDatabase === true &&
-    Number(step("trial-cutover").result?.observed.repaired) > 0
-    ? "the old store was converted from file storage, and has mount tables with which its next start would lose mounts. Only Raft has the repaired tables"
-    : undefined;
-}
-
-/**
  * The advice for a server that runs on Raft, although neither a suspended release nor the journal shows that
  * this program has copied it from the old storage.
  */

@@ -7,7 +7,7 @@ import type { UnsealKey } from "../openbao/keys/keySecret.ts";
 import { sealStatusIfUp } from "../openbao/openBaoStatus.ts";
 import { newestProof, type UnsealMethod } from "../openbao/keys/unsealMethod.ts";
 import type { OpenBao } from "../openbao/openBaoClient.ts";
-import type { Mount } from "../openbao/passiveEngines.ts";
+import { type Mount, listMounts } from "../openbao/passiveEngines.ts";
 import { largestFile, maxEntryBytes } from "../run/entrySize.ts";
 import type { Facts, StepContext } from "../run/step.ts";
 import { unsealTestServer } from "./testServerPod.ts";
@@ -98,7 +98,7 @@ export async function runTrialMigration<T>(
     options.lead?.judgeFiles(running);
     const repaired = await during(1, async (bao, token) => {
       await options.lead?.judgeMounts(running, token);
-      return repairMountTables(bao, token);
+      return repairMountTables(bao, token, await liveMounts(ctx, token));
     });
     const migrated = await during(2, openAndRead(options));
     const { open, unloaded = [] } = options;
@@ -114,6 +114,14 @@ export async function runTrialMigration<T>(
   const recordedMethod = unsealMethod === "secret" ? undefined : unsealMethod;
   const { repaired, ...read } = found;
   return { facts: { ...facts, repaired, opener: recordedMethod, store, terms, version }, ...read };
+}
+
+/** Returns the mounts of the real server, if it is active on a database. A server on file storage misplaces no mount. */
+async function liveMounts(ctx: StepContext, token: Credential): Promise<Mount[] | undefined> {
+  if (!(await oldStoreOf(ctx)).kind.isDatabase) return undefined;
+  const bao = ctx.bao(`${ctx.input.release}-0`);
+  const status = await sealStatusIfUp(bao).catch(() => undefined);
+  return status?.sealed === false ? listMounts(bao, token) : undefined;
 }
 
 /** Starts only the control, in order to read the old store as it is now, without the real server. */

@@ -78,7 +78,7 @@ export function refuseUnsupportedMode({ stack, mode }: RollbackArguments, config
   ];
   if (!keepsStore)
     alternatives.push(
-      `If the old server was on the old storage, you can go back to it and LOSE the writes made on Raft:\n  ${stackCommandLine(rollbackBy("discard-writes"), stack)}`,
+      `If the old server was on file storage, you can go back to it and LOSE the writes made on Raft:\n  ${stackCommandLine(rollbackBy("discard-writes"), stack)}`,
     );
   throw new Error(
     `Nothing was done: this rollback mode is not available, because the config key carry is ${config.carry}.\n${alternatives.join("\n")}`,

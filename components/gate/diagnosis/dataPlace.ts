@@ -58,10 +58,9 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
   if (!initialized || !isSource(assumedStore(facts))) return false;
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
-  if (storageType === "pebbledb") return isBeside;
-  return (
-    storageType === "raft" && (isBeside || kind === "unknown") && wasOnSourceAtBackup(migrationIn(facts))
-  );
+  const hasMoved = storageType !== assumedStore(facts) && wasOnSourceAtBackup(migrationIn(facts));
+  if (storageType === "pebbledb") return isBeside || (kind === "unknown" && hasMoved);
+  return storageType === "raft" && (isBeside || kind === "unknown") && hasMoved;
 }
 
 /** @param isEmpty true if a server answers, and has found no store */

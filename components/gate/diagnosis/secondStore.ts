@@ -57,6 +57,11 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
             kubectl(["exec", pod.name, "--", "touch", posix.join(origin.files.path, OUTDATED_MARK)]),
           ]
         : []),
+      ...(isSource(storageType) && !facts.volumeStores.known
+        ? [
+            "If you have converted the store on purpose, run this command again as a user who may use kubectl exec, so that it can compare the stores.",
+          ]
+        : []),
     ],
   };
 }

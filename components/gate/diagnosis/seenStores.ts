@@ -8,6 +8,7 @@ import type { SeenStore } from "../../server/volumeStores.ts";
 import { clean } from "../../text/text.ts";
 import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
+import { migrationIn } from "../derived/progress.ts";
 
 /** OpenBao's guide to PebbleDB begins by moving the file storage into this subfolder. */
 export const GUIDE_FOLDER = "file";
@@ -115,7 +116,10 @@ export type Origin =
 
 export function originOf(facts: StatusFacts, storageType: string): Origin {
   const stores = seenStores(facts);
-  if (stores === undefined) return { kind: "unknown" };
+  // Files are not the earlier store of a Raft server once stage backup has found the data in a database.
+  const isFromDatabase =
+    storageType === "raft" && migrationIn(facts).oldStore.source?.kind.isDatabase === true;
+  if (stores === undefined || isFromDatabase) return { kind: "unknown" };
   const ofType = stores.filter(({ type }) => type === storageType);
   if (stores.length === ofType.length && ofType.length <= 1) return { kind: "only-store" };
   const running = ofType.length === 1 ? ofType[0] : ofType.find((one) => isConfigured(facts, one));

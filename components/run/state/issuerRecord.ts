@@ -43,7 +43,8 @@ export function lastIssuerRecord(records: StepRecords, id: RecordId): Partial<Is
  */
 export function pendingIssuers({ entries }: Pick<MigrationState, "entries">): PendingIssuers | undefined {
   const swap = entries.findLast(isEntryOf("rollback-swap", "done", "found"));
-  if (swap?.beat === "done" && swap.observed.kept === undefined) return undefined;
+  if (swap?.beat === "done" && swap.observed.kept === undefined && swap.observed.rebuilt !== true)
+    return undefined;
   const [record, step] =
     swap === undefined
       ? (["issuer-record", "restore-issuer"] as const)

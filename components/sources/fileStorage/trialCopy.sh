@@ -24,6 +24,8 @@ freeze_entries() {
   remove_unfinished_writes "$KEEP/trial"
 }
 
+prepare_entries() { :; }
+
 # Copies $VIEW to $WORK/file. After the cutover, the copy has the fence file.
 make_control_store() {
   cp -RL "$VIEW" "$WORK/file" 2> "$WORK/file.log" && rm -f "$WORK/file/core/_migration"

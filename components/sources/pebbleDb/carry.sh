@@ -60,9 +60,8 @@ fi
 
 # --- 2. Check the source ---
 has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
-require_whole_log
-has_installed_store || clear_unused_raft_files
 prepare_for_stop
+has_installed_store || clear_unused_raft_files
 
 # --- 3. Copy the entries to Raft, and verify them ---
 started=$(date +%s)

@@ -3,7 +3,7 @@
 # stopped store, and the trial migration with a frozen copy of the running one. It needs migrate.sh and entries.sh.
 #
 # 1. Extract the entries into files in $VIEW. Each key in migrate's log must have its own file (extract.sh).
-# 2. Add what the trial migration has prepared: the repaired mount tables if TABLES=repaired, and Raft's TLS keyring.
+# 2. Add what the trial migration has prepared: the repaired mount tables (staleTables.sh), and Raft's TLS keyring.
 # 3. Copy those files to Raft.
 # 4. Read the PebbleDB store a second time, in another process, and add the same. Meanwhile, copy the Raft store back into files.
 #    The manifests of both must be equal, so no entry is missing, added or changed, and no run of migrate was cut short.
@@ -18,7 +18,7 @@ EXIT_MANIFEST_FAILED=34
 
 # Adds the results of the trial migration to the entries in folder $1.
 add_trial_results() {
-  [ "${TABLES:-}" != repaired ] || exchange_mount_tables "$1" "$KEEP/tables" || return
+  [ "$is_repaired" = no ] || exchange_mount_tables "$1" "$KEEP/tables" || return
   [ "$keyrings" -eq 0 ] || { mkdir "$1/core/raft" && cp "$KEEP/raft-tls" "$1/core/raft/_tls"; }
 }
 
@@ -29,10 +29,11 @@ copy_entries_to_raft() {
   require_entries "$1" "$VIEW" "${2:-}"
   count=$copied
   echo "@total $count"
-  if [ "${TABLES:-}" = repaired ]; then
+  is_repaired=no
+  if has_stale_tables "$VIEW"; then
     # The repaired tables are valid only if nobody has changed a mount since the trial.
-    hash_source_tables "$VIEW" > "$WORK/tables"
-    cmp -s "$WORK/tables" "$KEEP/tables.replaced" || finish "$EXIT_TABLES_CHANGED" '{"problem":"tables-changed"}'
+    has_repaired_tables "$VIEW" || finish "$EXIT_TABLES_CHANGED" '{"problem":"tables-changed"}'
+    is_repaired=yes
   fi
   # A server that has to create its TLS keyring waits for an election, which prolongs the outage.
   keyrings=0

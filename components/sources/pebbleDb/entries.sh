@@ -6,6 +6,8 @@
 
 # shellcheck source=extract.sh
 . /job/extract.sh
+# shellcheck source=components/sources/pebbleDb/staleTables.sh
+. /job/staleTables.sh
 
 EXIT_UNFIT_NAME=42
 EXIT_STORE_NOT_READ=43
@@ -36,6 +38,12 @@ fail_read() {
 require_entries() {
   read_entries "$@" || fail_read "$?" "$2"
   [ -f "$2/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
+}
+
+# Copies the store's files from folder $1 to folder $2.
+copy_store_files() {
+  # shellcheck disable=SC2016 # The inner shell expands its arguments.
+  list_files "$1" | on_names "$1" /bin/sh -c 'exec cp "$@" "$0/"' "$2" 2> /dev/null
 }
 
 # Writes the manifest of the extracted entries in folder $1 to file $2: the SHA-256 and path of each.

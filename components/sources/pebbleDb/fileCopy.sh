@@ -4,6 +4,7 @@
 # 1. Refuse now what would make carry.sh fail during the outage: a missing tool, or somebody else's Raft store.
 # 2. Refuse if the volume has too little room for the copy and for Raft.
 # 3. Copy the store to backup.partial/ (liveCopy.sh), and read every entry of that copy, which shows that it opens.
+#    If no server could be unsealed on it, cure it (staleTables.sh).
 # 4. Rename the copy to backup/. The user's files are not copied, and the result names them (usersFiles.sh).
 #
 # backupCopy.sh lists the marker files. It never prints the name of an entry, because the names of KV v1 secrets are not encrypted.
@@ -25,6 +26,13 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find g
 # shellcheck source=components/sources/pebbleDb/usersFiles.sh
 . /job/usersFiles.sh
 
+# Replaces the copy with a new store on which a server can be unsealed. It lacks the issuers of identity tokens.
+cure_backup() {
+  cure_tables "$WORK/entries" && copy_store file "$WORK/entries" pebbledb "$WORK/cured" ||
+    finish "$EXIT_STORE_NOT_READ" "{\"problem\":\"store-not-read\",\"why\":\"$(classify_failure "$WORK/cured.log")\"}"
+  rm -rf "$PARTIAL" && mkdir "$PARTIAL" && copy_store_files "$WORK/cured" "$PARTIAL" || finish "$EXIT_CANNOT_WRITE" "$not_copied"
+}
+
 begin_backup
 refuse_foreign_raft_store
 
@@ -36,8 +44,9 @@ old=0
 require_room "$EXIT_CANNOT_WRITE" "$((used * (1 + RAFT_ROOM_FACTOR) + 65536 - old))" "$(list_files "$STORE" | wc -l)"
 
 copy_live_store "$PARTIAL"
-write_file_manifest "$PARTIAL" "$WORK/copy"
 require_entries "$PARTIAL" "$WORK/entries"
+! has_stale_tables "$WORK/entries" || cure_backup
+write_file_manifest "$PARTIAL" "$WORK/copy"
 interruptible flush_volume
 complete_backup "$WORK/copy"
 

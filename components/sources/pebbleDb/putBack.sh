@@ -4,9 +4,9 @@
 #
 # Marker files in $KEEP, in the order in which they are written
 #   outgoing/        The new store.
-#   returning        The number of its entries. It shows that the new store is verified and on the disk.
+#   returning        The number of its entries, or "rebuilt" if they are the old store's. It shows that the new store is verified and on the disk.
 #   replaced-store/  The files of the old store. The folder gets this name when it has all of them.
-# It reads tables.replaced (trial.sh), and the marker files of promote.sh.
+# It reads tables/ and tables.replaced (trial.sh), and the marker files of promote.sh.
 
 # shellcheck source=components/sources/pebbleDb/entries.sh
 . /job/entries.sh
@@ -19,32 +19,39 @@ EXIT_OLD_STORE_DAMAGED=47
 
 comparison=unknown
 
-# Succeeds if the old store must not serve again, even if Raft has no new write. A store whose mount tables the trial had to repair
-# would lose mounts at its next start.
-is_old_store_unfit() {
-  [ "$comparison" = damaged ] || { [ "$comparison" = intact ] && [ -f "$KEEP/tables.replaced" ]; }
+# Builds a new store from Raft, unless the old store has every write.
+carry_back() {
+  [ -f "$DATA/vault.db" ] && ! has_guard && { is_raft_store_used || [ "$comparison" = damaged ]; } || return 0
+  extract_installed_store
+  has_raft_writes || [ "$comparison" = damaged ] || return 0
+  remove_raft_entries
+  build_outgoing_store "$copied"
 }
 
-# Builds the new store in outgoing/, unless the old store has every write.
-carry_back() {
-  rm -rf "$KEEP/outgoing"
-  [ -f "$DATA/vault.db" ] && ! has_guard && { is_raft_store_used || is_old_store_unfit; } || return 0
-  extract_installed_store
-  has_raft_writes || is_old_store_unfit || return 0
-  remove_raft_entries
+# Builds a new store from the old one, if no server could be unsealed on that (staleTables.sh).
+rebuild_old_store() {
+  [ -f "$KEEP/tables.replaced" ] || return 0
+  rm -rf "$FILES"
+  mkdir "$WORK/old" && copy_store_files "$STORE" "$WORK/old" && read_entries "$WORK/old" "$FILES" || refuse_new_store
+  has_stale_tables "$FILES" || return 0
+  cure_tables "$FILES" || refuse_new_store
+  build_outgoing_store rebuilt
+}
+
+# Builds a store in outgoing/ from the entries in $FILES, verifies it, and writes $1 to the marker `returning`.
+build_outgoing_store() {
   require_room_for_store
   write_manifest "$FILES" "$WORK/files.manifest" || refuse_new_store
   make_store_from "$FILES"
   rm -rf "$FILES" &
-  # shellcheck disable=SC2016 # The inner shell expands its arguments.
-  mkdir "$KEEP/outgoing" && list_files "$WORK/file" | on_names "$WORK/file" /bin/sh -c 'exec cp "$@" "$0/"' "$KEEP/outgoing" 2> /dev/null &&
+  mkdir "$KEEP/outgoing" && copy_store_files "$WORK/file" "$KEEP/outgoing" &&
     flush "$KEEP/outgoing"/* "$KEEP/outgoing" || { rm -rf "$KEEP/outgoing" && finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
   wait "$!"
   read_entries "$KEEP/outgoing" "$WORK/again" && write_manifest "$WORK/again" "$WORK/outgoing.manifest" &&
     cmp -s "$WORK/files.manifest" "$WORK/outgoing.manifest" || refuse_new_store
   set_fence
   for name in replaced-store replaced-store.partial; do move_aside "$KEEP/$name"; done
-  echo "$copied" > "$KEEP/returning.partial"
+  echo "$1" > "$KEEP/returning.partial"
   flush "$KEEP/returning.partial" "$KEEP"
   mv "$KEEP/returning.partial" "$KEEP/returning"
   flush "$KEEP"
@@ -62,14 +69,16 @@ examine_stores() {
   if [ -f "$KEEP/carried" ] && [ -f "$KEEP/carried.manifest" ]; then
     compare_files
     [ "$comparison" != written ] || refuse_if_raft_is_used
-    digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
+    digest=$(sha256sum < "$KEEP/carried.manifest" | cut -d' ' -f1)
   fi
+  rm -rf "$KEEP/outgoing"
   if [ -n "${KEEP_WRITES:-}" ]; then carry_back; fi
   [ ! -f "$KEEP/returning" ] || return 0
-  ! is_old_store_unfit || finish "$EXIT_OLD_STORE_DAMAGED" '{"problem":"old-store-damaged"}'
+  [ "$comparison" != damaged ] || finish "$EXIT_OLD_STORE_DAMAGED" '{"problem":"old-store-damaged"}'
   has_store || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
   # Only a user who has chosen to give up writes may start a server on such a store.
   [ -z "${KEEP_WRITES:-}" ] || require_whole_log
+  rebuild_old_store
 }
 
 # Moves the store's files from folder $1 to folder $2.

@@ -34,8 +34,8 @@ export const PEBBLEDB_REFUSALS: Readonly<
   ],
 };
 
-/** The exit code of rollbackAside.sh if the PebbleDB store must not serve again (putBack.sh). */
+/** The exit code of rollbackAside.sh if the PebbleDB store has lost or changed files since its copy to Raft. */
 export const OLD_STORE_DAMAGED = 47;
 
 export const OLD_STORE_DAMAGED_CAUSE =
-  "files of the PebbleDB store are missing or have changed since it was copied to Raft, or its mount tables needed a repair, so a server on it could lack writes or mounts";
+  "files of the PebbleDB store are missing or have changed since it was copied to Raft, so it may lack writes";

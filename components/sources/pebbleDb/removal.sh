@@ -16,11 +16,11 @@ MOST_OUTDATED_FOLDERS=5
 remove_old_store() {
   set_fence
   compare_files
-  list_files "$STORE" > "$WORK/remove"
-  removed=0 kept=$(wc -l < "$WORK/remove")
+  removed=0 kept=$(list_files "$STORE" | wc -l)
   [ "$comparison" != written ] || return 0
+  list_files "$STORE" | awk 'FILENAME == ARGV[1] { carried[$2]; next } $1 in carried' "$KEEP/carried.manifest" - > "$WORK/remove"
   (cd "$STORE" && remove_listed "$WORK/remove") || refuse_read_only
-  removed=$kept kept=0
+  removed=$(wc -l < "$WORK/remove") kept=0
 }
 
 remove_earlier_stores() {
@@ -29,20 +29,30 @@ remove_earlier_stores() {
     earlier=$((earlier + $(list_files "$store" | wc -l)))
     rm -rf "$store" 2> /dev/null || refuse_read_only
   done
-  outdated=$(list_outdated_folders | awk -v most="$MOST_OUTDATED_FOLDERS" 'NR <= most { printf "%s\"%s\"", (NR > 1 ? "," : ""), $0 }')
+  list_outdated_folders > "$WORK/outdated"
+  outdated=$(awk -v most="$MOST_OUTDATED_FOLDERS" 'NR <= most { printf "%s\"%s\"", (NR > 1 ? "," : ""), $0 }' "$WORK/outdated")
   # shellcheck disable=SC2034 # cleanup.sh reads it.
   [ -z "$outdated" ] || cleanup_facts=",\"outdatedIn\":[$outdated]"
 }
 
-# Prints the folders that have a file storage, as its conversion to PebbleDB leaves one. Only the user can decide to delete it.
+# Succeeds if the Raft store has a mount of the file storage in folder $1, and so descends from it. The UUID of a mount is
+# random, and is not encrypted.
+is_original_of_store() {
+  # shellcheck disable=SC2231 # UUID_GLOB is meant as a pattern.
+  for mount in "$1"/logical/$UUID_GLOB; do [ ! -d "$mount" ] || echo "${mount##*/}"; done > "$WORK/mounts"
+  [ -s "$WORK/mounts" ] && LC_ALL=C tr -cd 'a-f0-9\n-' < "$DATA/vault.db" | grep -qFf "$WORK/mounts"
+}
+
+# Prints the folders with the file storage from which PebbleDB was converted. Only the user can decide to delete it.
 list_outdated_folders() (
   cd "$DATA" || exit
   for folder in . * */*; do
-    [ ! -f "$folder/core/_keyring" ] || [ -L "$folder" ] || [ "${#folder}" -gt 200 ] || { as_json_text "$folder" && echo; }
+    [ ! -f "$folder/core/_keyring" ] || [ -L "$folder" ] || [ "${#folder}" -gt 200 ] || ! is_original_of_store "$folder" ||
+      { as_json_text "$folder" && echo; }
   done
 )
 
 report_old_files() {
   [ "$kept" -eq 0 ] || echo | report_if_any changed-entries
-  list_outdated_folders | report_if_any outdated-files
+  report_if_any outdated-files < "$WORK/outdated"
 }

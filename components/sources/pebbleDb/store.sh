@@ -85,8 +85,9 @@ record_newest_log() {
     flush "$STORE/$log_name" "$STORE" "$KEEP/newest-log.new" && mv -f "$KEEP/newest-log.new" "$KEEP/newest-log" && flush "$KEEP"
 }
 
-# guard.sh calls this before the stop.
+# guard.sh calls this before the stop, and carry.sh after it.
 prepare_for_stop() {
+  require_whole_log
   record_newest_log || finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
 }
 

@@ -1,5 +1,6 @@
 # shellcheck shell=sh
-# The parts of trial.sh that depend on PebbleDB. The copy is in the work folder. No marker file is written.
+# The parts of trial.sh that depend on PebbleDB. The copy is in the work folder. It reads the marker files tables/
+# and tables.replaced, and writes none.
 
 # shellcheck source=components/sources/pebbleDb/entries.sh
 . /job/entries.sh
@@ -15,8 +16,15 @@ freeze_entries() {
   require_entries "$WORK/frozen" "$COPY"
 }
 
-# Copies $VIEW into a PebbleDB store in $WORK/file.
+prepare_entries() {
+  remove_stale_tables "$COPY"
+}
+
+# Copies $VIEW into a PebbleDB store in $WORK/file. Only the repaired tables have the same mounts as the running server.
 make_control_store() {
+  if cmp -s "$WORK/tables" "$KEEP/tables.replaced"; then
+    rm -rf "$VIEW" && exchange_mount_tables "$COPY" "$KEEP/tables" && build_isolated_view "$COPY" || return
+  fi
   copy_store file "$VIEW" pebbledb "$WORK/file"
 }
 
@@ -27,7 +35,6 @@ work_beside_copy() { :; }
 complete_times() {
   rm -rf "$WORK/raft" "$WORK/back"
   mv "$VIEW" "$WORK/isolated"
-  [ ! -f "$KEEP/tables.replaced" ] || TABLES=repaired
   timer=$(now_ms)
   copy_entries_to_raft "$WORK/frozen"
   read_both_stores "$WORK/frozen"

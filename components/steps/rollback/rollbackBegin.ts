@@ -15,8 +15,8 @@ import { readServerState } from "../../server/serverState.ts";
 import { proveSoleSuccessor } from "../../server/successor/prove.ts";
 import type { RollbackMode } from "../../config/rollbackMode.ts";
 import { keepRunningImage, refuseUnlessWayBack } from "./wayBack.ts";
-import { docsPath, rollback as rollbackCommand } from "../../config/commands.ts";
-import { landedRefusal, methodRefusal, unfitStoreRefusal } from "../../run/rollbackRefusals.ts";
+import { docsPath } from "../../config/commands.ts";
+import { landedRefusal, methodRefusal } from "../../run/rollbackRefusals.ts";
 import { readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
@@ -29,11 +29,6 @@ declare module "../../cluster/stepFacts.ts" {
 }
 
 const READS = ["nextPodWaived", "nextStartWaived", "wayBackWaived", "rollbackMode"] as const;
-
-const KEEP_WRITES_INSTEAD = [
-  "Use the rollback that keeps every write. It builds a new store from Raft:",
-  rollbackCommand("keep-writes"),
-];
 
 export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
   id: "rollback-begin",
@@ -50,10 +45,6 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     if (otherMethod !== undefined) return { state: "refuse", hazard: "F80", why: otherMethod };
     const otherMode = otherModeRefusal(migration, rollbackMode);
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
-    const unfit =
-      rollbackMode === "discard-writes" && !rollback.isUnderWay ? unfitStoreRefusal(migration) : undefined;
-    if (unfit !== undefined)
-      return { state: "refuse", hazard: "F18", why: unfit, remedy: KEEP_WRITES_INSTEAD };
     const isChanged = hasMigrationValues(release, method);
     // A release that has the migration's values and lacks the annotation with which this program marks it as suspended was
     // handed back to the deployment tool for good (stage land), even if the journal was lost.

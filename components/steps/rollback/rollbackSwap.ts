@@ -40,6 +40,8 @@ declare module "../../cluster/stepFacts.ts" {
            * again.
            */
           kept: number;
+          /** True if a new store with the old one's entries has replaced it, because its mount tables needed a repair. */
+          rebuilt: boolean;
         };
     };
   }

@@ -67,6 +67,25 @@ describe("the trial's pod, which is built from the server's pod (I11)", () => {
     assert.deepEqual([metadata.labels!["team"], spec.automountServiceAccountToken], ["a", undefined]);
   });
 
+  it("gives a seal that is a plugin to the test servers on Raft and on PebbleDB, with the init container that brings it", () => {
+    const seal =
+      'plugin_directory = "/plugins"\nplugin "kms" "hsm" {\n  command = "hsm"\n}\nseal "hsm" {\n  slot = "1"\n}\n';
+    const source = `storage "pebbledb" {\n  path = "/openbao/data/pebbledb"\n}\n${seal}`;
+    const options = { path: "/copy", nodeId: "a", address: "a:8201", maxEntryBytes: 1, rawStorage: false };
+    const onPebbleDb = trialConfig(source, { ...options, oldStorage: "pebbledb" });
+    for (const config of [trialConfig(source, options), onPebbleDb]) assert.ok(config.includes(seal), config);
+    assert.match(onPebbleDb, /storage "pebbledb" \{\n {2}path = "\/copy"/);
+    const pod = {
+      volumes: [{ name: "plugins", emptyDir: {} }],
+      initContainers: [{ name: "fetch", volumeMounts: [at("plugins")] }],
+    };
+    const { spec, step } = tried(
+      { server: { volumeMounts: [at("plugins")] }, pod },
+      { autoUnseal: true, config: seal },
+    );
+    assert.ok(names(spec.initContainers).includes("fetch") && names(step.volumeMounts).includes("plugins"));
+  });
+
   it("lets plugins start, because it has the server's plugin settings and a writable root file system", () => {
     const source = 'plugin_directory = "/plugins"\nplugin_auto_download = true\n';
     const options = { path: "/raft", nodeId: "a", address: "a:8201", maxEntryBytes: 1, rawStorage: false };

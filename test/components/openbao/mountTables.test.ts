@@ -57,6 +57,15 @@ describe("the mount tables of a store that OpenBao 2.6 has opened on Raft for th
     });
   });
 
+  it("lose a misplaced mount that the real server has disabled since", async () => {
+    const { bao, storage } = serverWith({
+      "core/mounts/m-a": mountIn("aaa"),
+      "core/auth/m-b": mountIn("bbb"),
+    });
+    assert.equal(await repairMountTables(bao, "token", [{ storage: "namespaces/u-a/logical/m-a" }]), 2);
+    assert.deepEqual([...storage.keys()], ["namespaces/u-a/core/mounts/m-a"]);
+  });
+
   it("are left unchanged if the server has already stored them in their own namespaces", async () => {
     const sound = { "core/mounts/m-root": mountIn("root"), "namespaces/u-a/core/mounts/m-a": mountIn("aaa") };
     const { bao, storage } = serverWith(sound);

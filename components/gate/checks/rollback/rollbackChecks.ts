@@ -41,7 +41,7 @@ import {
   migrationIn,
 } from "../../derived/progress.ts";
 import { type MigrationState, isOldStorage } from "../../../run/state/migrationState.ts";
-import { FILE_STORAGE, FILES_AT_ROOT } from "../../../sources/fileStorage/fileStorage.ts";
+import { FILE_STORAGE, FILES_AT_ROOT, lacksFileStorage } from "../../../sources/fileStorage/fileStorage.ts";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",
@@ -238,7 +238,7 @@ export const rollbackChecks: readonly Check[] = [
           if (otherMethod !== undefined)
             return fail(
               "this rollback mode does not fit the migration method that was used",
-              "a migration from the old storage",
+              "a migration from file storage or PebbleDB",
               `Set the config key carry to the value that the migration used, if you have changed it. Otherwise follow ${docsPath("data-paths.md#rolling-back")}. The old store is still complete on the volume of the first server, so do not delete that volume.`,
             );
           return migration.oldStore.isDeleted
@@ -411,6 +411,12 @@ function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
     )
   )
     return notApplicable("the server runs on the old storage");
+  const version = server0(state)?.seal.version;
+  if (migrationIn(state).oldStore.source === undefined && isDataMigrated(state) && lacksFileStorage(version))
+    return fail("the journal does not say which storage the old server had", "the record of stage backup", [
+      "Only the journal records the old store, so restore it from a backup of the cluster. Or go back to one node on Raft, which keeps every write:",
+      rollback("one-node"),
+    ]);
   return judgeExisting(state.wayBack, "the release", expected, ({ chart, pinned, obstacle }) => {
     if (obstacle !== undefined) return fail(obstacle.why, expected, obstacle.remedy);
     const tag = valuesTag(state);

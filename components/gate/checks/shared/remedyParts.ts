@@ -65,7 +65,11 @@ export function restartServer(config: MigrationConfig, state: ClusterState | und
 
 function mayHoldUnstoredKeys(state: ClusterState): boolean {
   const { cachingMounts: mounts } = state;
-  return server0(state)?.seal.storageType === "raft" && (!mounts.known || mounts.value !== undefined);
+  const type = server0(state)?.seal.storageType;
+  return (
+    (type === "raft" || sourceKind(type)?.isDatabase === true) &&
+    (!mounts.known || mounts.value !== undefined)
+  );
 }
 
 /** Returns the rescue of the transit keys, and the waiver with which the user confirms it. */

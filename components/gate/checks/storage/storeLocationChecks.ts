@@ -41,7 +41,7 @@ export const storeLocationChecks: readonly Check[] = [
     judge: (state, config) => {
       const { release, replicas } = config;
       const claim = `data-${release}-0`;
-      const expected = `the store at the top of the claim ${claim}, which the chart creates`;
+      const expected = `the store on the claim ${claim}, which the chart creates, and at its top unless it is PebbleDB`;
       const place = valueOr(state.storePlace, undefined);
       if (isPastOldServer(state)) return notApplicable(BEGUN);
       if (place === undefined) return notApplicable("the server config names no folder for the store");
