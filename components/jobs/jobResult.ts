@@ -7,7 +7,7 @@ import { partsOf, type Remedy } from "../config/remedy.ts";
 import { Refused, type StepContext } from "../run/step.ts";
 import { podsPath } from "../cluster/paths.ts";
 import { podSelector } from "./start/podStart.ts";
-import { PEBBLEDB_REFUSALS } from "../sources/pebbleDb/refusals.ts";
+import { PEBBLEDB_REFUSALS } from "./pebbleDbRefusals.ts";
 
 /** Delay before an interrupted pod log is read again. */
 const LOG_RETRY_MS = 1_000;

@@ -4,7 +4,7 @@ import type { SourceStore } from "../sources/sourceKind.ts";
 import { sourceKind } from "../sources/sourceKinds.ts";
 import { sourceStorage } from "../openbao/config/serverConfig.ts";
 import { serverConfig } from "./renderedConfig.ts";
-import { storePlace } from "../gate/read/storage/readDataVolume.ts";
+import { storePlace } from "./storePlace.ts";
 import { readState } from "../run/state/readState.ts";
 
 /** Reads the kind and the folder of the store that the running server has open, which its rendered config still selects. */

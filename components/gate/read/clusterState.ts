@@ -18,7 +18,7 @@ import type { MonitoringView, RuleSelection } from "./monitoring/readMonitoring.
 import type { SharingView } from "./readSharing.ts";
 import { readClaims, readNamespaced, readNodes } from "./readCluster.ts";
 import type { DetectedDelivery } from "../../release/deliveryFacts.ts";
-import type { StorePlace } from "./storage/readDataVolume.ts";
+import type { StorePlace } from "../../server/storePlace.ts";
 import type { VolumeStores } from "./storage/readVolumeStores.ts";
 import type { VolumeSearch } from "../../server/volumeStores.ts";
 import type { HelmView } from "../deliveries/helm/readHelm.ts";

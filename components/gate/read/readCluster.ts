@@ -20,7 +20,7 @@ import { tokenInFile } from "./server/readServers.ts";
 import { endpointsView, serviceView, type EndpointsView } from "./raft/readNetwork.ts";
 import { budgetView } from "../../cluster/budget.ts";
 import { readPolicies } from "./raft/readPolicies.ts";
-import { storePlace } from "./storage/readDataVolume.ts";
+import { storePlace } from "../../server/storePlace.ts";
 import { jobView } from "./workloads/readJobs.ts";
 import { releaseView } from "./readRelease.ts";
 import { serverConfigView } from "./server/readServerConfig.ts";

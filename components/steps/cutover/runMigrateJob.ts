@@ -22,7 +22,7 @@ import { AGAIN_ON_DISK } from "../../server/outOfMemory.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { removeCopyContainer } from "../../server/copyInPod.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
-import { PEBBLEDB_REFUSALS } from "../../sources/pebbleDb/refusals.ts";
+import { PEBBLEDB_REFUSALS } from "../../jobs/pebbleDbRefusals.ts";
 import { partsOf } from "../../config/remedy.ts";
 
 /**

@@ -29,7 +29,7 @@ import {
   OLD_STORE_DAMAGED_CAUSE,
   LOG_CUT_SHORT,
   PEBBLEDB_REFUSALS,
-} from "../../sources/pebbleDb/refusals.ts";
+} from "../../jobs/pebbleDbRefusals.ts";
 
 /**
  * The Job's exit code if Raft's mount tables differ from those that step rollback-trial converted for file

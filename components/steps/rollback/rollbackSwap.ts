@@ -22,7 +22,7 @@ import { ordinalOf, FOLLOWER_STEPS } from "../../cluster/stepIds.ts";
 import type { MigrationState } from "../../run/state/migrationState.ts";
 import { readState } from "../../run/state/readState.ts";
 import { FENCE } from "../../jobs/stepJobs.ts";
-import { OLD_STORE_DAMAGED, OLD_STORE_DAMAGED_CAUSE } from "../../sources/pebbleDb/refusals.ts";
+import { OLD_STORE_DAMAGED, OLD_STORE_DAMAGED_CAUSE } from "../../jobs/pebbleDbRefusals.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {

@@ -7,7 +7,7 @@ import { resolveRemedy } from "../../../components/gate/checks/check.ts";
 import { checks } from "../../../components/gate/checks/checks.ts";
 import { haSteps, storeSteps } from "../../../components/gate/checks/storage/storeRemedies.ts";
 import type { ClusterState } from "../../../components/gate/read/clusterState.ts";
-import { storePlace } from "../../../components/gate/read/storage/readDataVolume.ts";
+import { storePlace } from "../../../components/server/storePlace.ts";
 import { HA_MODE, RAFT, type Values } from "./changes.ts";
 import { enlargeTemplates } from "../../../components/gate/checks/storage/claimSizeCheck.ts";
 import { editsBetween } from "../../../components/release/edits/edit.ts";

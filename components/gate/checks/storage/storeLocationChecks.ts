@@ -1,6 +1,6 @@
 import { removeConfig, setConfig } from "../../../config/commands.ts";
 import { valueOr } from "../../read/observed.ts";
-import { MOVER } from "../../read/storage/readDataVolume.ts";
+import { MOVER } from "../../../server/storePlace.ts";
 import { hasValuesAheadOfStop, isPastOldServer, server0, willStopServer } from "../../derived/progress.ts";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check.ts";
 import { haSteps, storeSteps } from "./storeRemedies.ts";

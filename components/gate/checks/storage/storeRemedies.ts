@@ -1,7 +1,7 @@
 // Builds the instructions that move a store to where the migration needs it. They use the real names, so that
 // the user can follow them as printed.
 import { posix } from "node:path";
-import { MOVER, type StorePlace } from "../../read/storage/readDataVolume.ts";
+import { MOVER, type StorePlace } from "../../../server/storePlace.ts";
 import type { RaftLacks } from "../../read/server/readServerConfig.ts";
 import type { MigrationConfig } from "../../../config/configSchema.ts";
 import type { RemedyPart } from "../../../config/remedy.ts";

@@ -20,7 +20,7 @@ import { known, valueOr, mapObserved, type Observed } from "../observed.ts";
 import type { VolumeSearch } from "../../../server/volumeStores.ts";
 import { isKnownToBeOlder } from "../../../text/version.ts";
 import { readVolumeStores } from "../storage/readVolumeStores.ts";
-import { storePlace } from "../storage/readDataVolume.ts";
+import { storePlace } from "../../../server/storePlace.ts";
 import type { Reader } from "../reader.ts";
 import { readPeerLogs } from "./readPeerLogs.ts";
 import { readRevisions } from "./readRevisions.ts";

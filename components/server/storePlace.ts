@@ -1,8 +1,8 @@
 import { posix } from "node:path";
-import { at, listAt, nameOf, textAt } from "../../../cluster/fields.ts";
-import { serverContainer } from "../../../cluster/serverContainer.ts";
-import { ownVolumes } from "../../../openbao/config/volumePaths.ts";
-import { DATA_PATH } from "../../../chart/defaults.ts";
+import { at, listAt, nameOf, textAt } from "../cluster/fields.ts";
+import { serverContainer } from "../cluster/serverContainer.ts";
+import { ownVolumes } from "../openbao/config/volumePaths.ts";
+import { DATA_PATH } from "../chart/defaults.ts";
 
 /** The name of the chart's claim template for the data volume, and the default mount path of that volume. */
 const DATA = { name: "data", at: DATA_PATH };

@@ -1,6 +1,6 @@
 // The refusals of the scripts in this folder. Their exit codes have the same meaning in every Job.
-import { docsPath } from "../../config/commands.ts";
-import type { Remedy } from "../../config/remedy.ts";
+import { docsPath } from "../config/commands.ts";
+import type { Remedy } from "../config/remedy.ts";
 
 export const LOG_CUT_SHORT = 45;
 
