@@ -16,9 +16,9 @@ describe("the time budget of CI", () => {
     assert.equal(fitsIn(0, {}, [essential]), true);
   });
 
-  it("treats a migration from file storage and one on OpenBao 2.7 as essential", () =>
+  it("treats a migration from file storage and one from PebbleDB as essential", () =>
     assert.deepEqual(
       ON_A_CLUSTER.filter(({ isEssential }) => isEssential).map(({ name }) => name),
-      ["flux-killed", "raft-node-2.7"],
+      ["flux-killed", "pebbledb"],
     ));
 });

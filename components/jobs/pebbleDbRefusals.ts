@@ -1,4 +1,4 @@
-// The refusals of the scripts in this folder. Their exit codes have the same meaning in every Job.
+// The refusals of the scripts in sources/pebbleDb/. Their exit codes have the same meaning in every Job.
 import { docsPath } from "../config/commands.ts";
 import type { Remedy } from "../config/remedy.ts";
 

@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2034,SC2154 # It shares its variables with the carry.sh of each kind of old store.
 # How carry.sh puts a verified Raft store from the work folder in the place of the old store, and how a later run finds out how
 # far an earlier one got. It needs guardFiles.sh. No server can use the new store before the last rename.
 #

@@ -9,7 +9,7 @@ import type { Obstacle } from "../run/step.ts";
 import type { KubeObject } from "../cluster/kubeObject.ts";
 import type { PlannedWrite } from "../cluster/dryRun.ts";
 import { clean } from "../text/text.ts";
-import type { ChartId } from "../chart/defaults.ts";
+import type { ChartId } from "../sources/sourceKind.ts";
 
 /**
  * The properties and read-only queries of a delivery, which is the way in which the chart is deployed (Flux,

@@ -30,7 +30,7 @@ export async function refuseOtherStore(ctx: StepContext, current: ServerState): 
   const copied = oldStore.source;
   if (live !== undefined && copied !== undefined && !isSameSource(copied, live))
     throw new Refused(
-      "the server has another store than the one that stage backup has copied, so that stage has to run again",
+      "the server has another store than the one that stage backup has copied",
       "F72",
       FORGET_STEPS,
     );

@@ -5,7 +5,7 @@ import { KubeError, type KubeReader } from "../cluster/kubeClient.ts";
 import { runInContainer, type ContainerName } from "../cluster/podCommand.ts";
 
 /** The user creates this file in the folder of a file storage that a PebbleDB store has replaced. The search then ignores that storage. */
-export const OUTDATED_MARK = ".outdated";
+const OUTDATED_MARK = ".outdated";
 
 /**
  * Prints records of three fields that end in NUL: a fact, a folder, and for a comparison a second folder. It searches three

@@ -1,4 +1,8 @@
-import type { ChartId } from "../chart/defaults.ts";
+/** The name and version of a chart. */
+export interface ChartId {
+  readonly name: string;
+  readonly version: string;
+}
 
 /** The versions of OpenBao on which a storage is migrated: the oldest and the newest minor release, such as "2.4". */
 export interface Versions {

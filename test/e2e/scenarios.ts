@@ -176,7 +176,6 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     name: "raft-node-2.7",
     from: "--long",
     minutes: 9,
-    isEssential: true,
     options:
       "--openbao 2.7.4 --carry none --mode standalone --random-ids --probe exec --seal static --delivery helm --rollback replicas",
     until: "land",

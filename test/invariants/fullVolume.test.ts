@@ -49,7 +49,7 @@ needs("Linux").describe("the steps on a full data volume (hazard F33)", () => {
   const stopped = (step: string) => new StepFixture(step).release({}, true).stopped();
   for (const [step, fixture, says] of [
     [keyProof, () => new StepFixture("key-proof-cutover"), /The server keeps running\. Enlarge the volume/],
-    [carry, () => stopped("carry"), /file storage is unchanged.*Enlarge the volume.*npm run rollback/s],
+    [carry, () => stopped("carry"), /old store is unchanged.*Enlarge the volume.*npm run rollback/s],
     [
       rollbackSwap,
       () => stopped("rollback-swap"),

@@ -8,7 +8,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot.ts";
 import { planSteps } from "../../components/run/plan.ts";
 
 /** The highest number of each kind of code. A number is never used again. */
-const LAST = { I: 55, F: 121, H: 7 } as const;
+const LAST = { I: 55, F: 123, H: 7 } as const;
 /** No message, check or step names these codes. test/faults/coverage.ts describes the faults that tests cite by them. */
 const UNSHOWN = "F1 F2 F4 F6 F7 F12 F21 F32 F47 F50 F63 H7 I16 I22 I26 I46 I47".split(" ");
 const catalogue = Object.entries(LAST).flatMap(([kind, last]) =>

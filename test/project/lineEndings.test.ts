@@ -22,7 +22,7 @@ describe("a clone with core.autocrlf=true", () => {
     git("-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--message=all");
     git("clone", "--quiet", "--config", "core.autocrlf=true", ".", "clone");
     const endings = git("-C", "clone", "ls-files", "--eol");
-    assert.match(endings, /w\/lf .*components\/jobs\/carry\.sh/);
+    assert.match(endings, /w\/lf .*components\/jobs\/guard\.sh/);
     assert.doesNotMatch(endings, /w\/(?:crlf|mixed)/);
   });
 });

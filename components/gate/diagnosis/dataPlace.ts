@@ -18,6 +18,7 @@ import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion.ts";
 import { recordsOf } from "../../cluster/stepRecords.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
 import { recordedSource } from "../../run/state/deriveState.ts";
+import { isPebbleDb, PEBBLEDB } from "../../sources/pebbleDb/pebbleDb.ts";
 
 export interface DataPlace {
   /** The storage type. */
@@ -59,7 +60,7 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
   const { kind } = originOf(facts, storageType);
   const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   const hasMoved = storageType !== assumedStore(facts) && wasOnSourceAtBackup(migrationIn(facts));
-  if (storageType === "pebbledb") return isBeside || (kind === "unknown" && hasMoved);
+  if (isPebbleDb(storageType)) return isBeside || (kind === "unknown" && hasMoved);
   return storageType === "raft" && (isBeside || kind === "unknown") && hasMoved;
 }
 
@@ -69,8 +70,8 @@ function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined
   const assumed = assumedStore(facts);
   const last = lastStorage(facts, assumed);
   if (isEmpty) return last;
-  if (rendered === "pebbledb") {
-    if (podsWithoutPebbleDb(facts).length > 0 || isNextTooOld(facts, rendered)) return last ?? rendered;
+  if (isPebbleDb(rendered)) {
+    if (podsWithoutPebbleDb(facts).length > 0 || isNextTooOld(facts, PEBBLEDB.type)) return last ?? rendered;
     if (assumed === rendered) return assumed;
     // A server that is merely stopped may have been converted to PebbleDB long ago.
     return neverHadFileStorage(facts) ? last : undefined;

@@ -11,6 +11,7 @@ import type { Diagnosis } from "./finding.ts";
 import { isOutdated, mayReplace, replace } from "./replacePod.ts";
 import { revertChange } from "./revertChange.ts";
 import { podsOnNewerRaft, podsWithoutPebbleDb } from "./storeVersion.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 const WARNING =
   "The data is intact, and a restart with this version does not help. Do not initialise the server, change its storage, or delete its claim.";
@@ -31,7 +32,7 @@ export function downgradedServer(facts: StatusFacts, config: MigrationConfig): D
       ...advice(facts, config, onRaft),
     };
   const [pod] = podsWithoutPebbleDb(facts);
-  if (pod === undefined || dataPlaceOf(facts)?.type !== "pebbledb") return undefined;
+  if (pod === undefined || !isPebbleDb(dataPlaceOf(facts)?.type)) return undefined;
   const doubt =
     "The volume cannot be searched while the server crashes. If the server has never served your secrets on PebbleDB, it will start empty, which deletes nothing. The status then shows the way to your data.";
   return {

@@ -26,6 +26,7 @@ import {
   missedStore,
 } from "./seenStores.ts";
 import { isFileStorage } from "../../sources/fileStorage/fileStorage.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 const DO_NOT_INITIALISE = "DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.";
 
@@ -76,7 +77,7 @@ export function emptyServer(
   if (next.opensStore !== false && !isOnOtherStorage)
     return finding([...look, ...findStore(facts, pod)], [...unsearched, whyStoreIsMissing(facts)], false);
   // A server that has got the values for Raft, or whose values are reverted already, raises no question about a conversion.
-  const isInDoubt = valueOr(facts.renderedStorage, undefined) === "pebbledb";
+  const isInDoubt = isPebbleDb(valueOr(facts.renderedStorage, undefined));
   const harmless =
     "A server starts empty when the type of its storage has changed. It deletes nothing, so the data is still where it was.";
   return finding([...(isInDoubt ? look : []), ...returnToStore()], [...unsearched, harmless], true);

@@ -6,6 +6,7 @@ import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { ServerRevision } from "../read/server/readRevisions.ts";
 import { podsWithoutPebbleDb } from "./storeVersion.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 /** One upgrade of a release writes the ConfigMap and the StatefulSet within this time. */
 const SAME_UPGRADE_MS = 60_000;
@@ -28,7 +29,7 @@ export function lastStorage(facts: StatusFacts, assumed: string | undefined): st
     const [storage, version] = [storageOf(revision), tagOf(revision.image)];
     return isFileStorage(storage)
       ? !lacksFileStorage(version)
-      : storage !== "pebbledb" || !hasFileStorage(version);
+      : !isPebbleDb(storage) || !hasFileStorage(version);
   };
   const all = valueOr(facts.revisions, []).filter(({ image }) => image !== "");
   const own = all.findLast(

@@ -9,6 +9,7 @@ import { assumedStore, dataPlaceOf, type DataPlace } from "./dataPlace.ts";
 import { lastStorage } from "./lastStorage.ts";
 import { seenStores } from "./seenStores.ts";
 import { isNextTooOld, nextVersion, oldestVersionFor } from "./storeVersion.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 export interface BrokenStart extends Omit<DataPlace, "type"> {
   readonly opensStore: false;
@@ -42,7 +43,7 @@ export function nextStartOf(facts: StatusFacts): NextStart {
   if (place !== undefined) {
     // Users often hide a database password by leaving the chart's default in the ConfigMap and overriding it with a
     // config file from a Secret.
-    const isDefault = isFileStorage(storage) || storage === "pebbledb";
+    const isDefault = isFileStorage(storage) || isPebbleDb(storage);
     const isElsewhere = !isFileStorage(place.type) && place.path === undefined;
     const mayBeOverridden = isDefault && isElsewhere && next?.hasFurtherConfig === true;
     const why = whyConfigMisses(facts, place);

@@ -23,6 +23,7 @@ import { hasLanded, migrationIn } from "../derived/progress.ts";
 import { waitsToJoin } from "../derived/raftStores.ts";
 import { activePod } from "../read/server/readServers.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
@@ -43,7 +44,7 @@ const MAY_START_EMPTY =
   "The server config selects PebbleDB, and the volume cannot be searched while no server runs. If the data is still in file storage, the server starts empty, which deletes nothing. Do not initialise it then, and check the status again.";
 
 function mayStartEmpty(facts: StatusFacts): boolean {
-  return valueOr(facts.renderedStorage, undefined) === "pebbledb" && dataPlaceOf(facts) === undefined;
+  return isPebbleDb(valueOr(facts.renderedStorage, undefined)) && dataPlaceOf(facts) === undefined;
 }
 
 function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {

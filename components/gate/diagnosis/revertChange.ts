@@ -19,8 +19,8 @@ import { VALUES } from "../../chart/values.ts";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice.ts";
 import { migrationIn, server0 } from "../derived/progress.ts";
 import { keepOldStorage } from "./keepOldStorage.ts";
-import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
 import { isSource } from "../../sources/sourceKinds.ts";
+import { PEBBLEDB_CHART, isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";
@@ -121,7 +121,7 @@ function revertTo(facts: StatusFacts, config: MigrationConfig, broken: BrokenSta
   if (byHelm !== undefined) return byHelm;
   if (isTooOld || (path !== undefined && !isFileStorage(store))) return selectStore(facts, config, broken);
   // A version range brings the chart's new default config without any change that could be reverted.
-  const hasNewDefault = isFileStorage(store) && valueOr(facts.renderedStorage, undefined) === "pebbledb";
+  const hasNewDefault = isFileStorage(store) && isPebbleDb(valueOr(facts.renderedStorage, undefined));
   if (deliveryOf(config).upgradedRelease === undefined)
     return isUpdate || hasNewDefault ? [pinVersions(facts, config, target)] : revertLast(config);
   if (!hasReadHistory(facts)) return revertLast(config);
@@ -180,7 +180,7 @@ function versionsToPin(
   const last = target ?? (oldPod && { image: oldPod.image, chart: oldPod.labels["helm.sh/chart"] });
   const chartVersion = chartVersionIn(last?.chart);
   const needsOlderChart =
-    valueOr(facts.renderedStorage, undefined) === "pebbledb" && isAtLeast(chartVersion ?? "", PEBBLEDB_CHART);
+    isPebbleDb(valueOr(facts.renderedStorage, undefined)) && isAtLeast(chartVersion ?? "", PEBBLEDB_CHART);
   const tag = /:([^:/@]+(?:@.*)?)$/.exec(last?.image ?? "")?.[1];
   const dependency = config.helmRelease?.dependency;
   const key = `${dependency === undefined ? "" : `${dependency}.`}${VALUES.imageTag}`;

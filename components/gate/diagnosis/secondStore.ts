@@ -1,8 +1,7 @@
 // Diagnoses a second store. When the server config is switched to PebbleDB or Raft, the server starts empty
 // next to the old file storage, and a person or a tool may then initialise that empty store. It may also find an incomplete copy there.
-import { posix } from "node:path";
 import { clean } from "../../text/text.ts";
-import { docsPath, setConfig, kubectl } from "../../config/commands.ts";
+import { docsPath, setConfig } from "../../config/commands.ts";
 import type { MigrationConfig } from "../../config/configSchema.ts";
 import { newestProof } from "../../openbao/keys/unsealMethod.ts";
 import { valueOr } from "../read/observed.ts";
@@ -14,7 +13,7 @@ import { revertChange } from "./revertChange.ts";
 import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores.ts";
 import { pod0, server0, recordsIn } from "../derived/progress.ts";
 import { storageName, isSource } from "../../sources/sourceKinds.ts";
-import { OUTDATED_MARK } from "../../server/volumeStores.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 const DETAILS = "troubleshooting.md#the-empty-server-was-initialised";
 
@@ -53,8 +52,7 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
         : []),
       ...(isSource(storageType) && "files" in origin
         ? [
-            "Only if you have read your newest secrets from this server, and want to migrate it, mark the files as outdated. That deletes nothing:",
-            kubectl(["exec", pod.name, "--", "touch", posix.join(origin.files.path, OUTDATED_MARK)]),
+            `Only if you have read your newest secrets from this server, and want to migrate it, mark the files as outdated, as ${docsPath(STORES_PAGE)} describes.`,
           ]
         : []),
       ...(isSource(storageType) && !facts.volumeStores.known
@@ -91,7 +89,7 @@ function relationOf({ kind }: Origin, files: string): [relation: string, state: 
 /** Adds what is known about the origin of the PebbleDB store on which the first server runs. */
 export function withOrigin(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis {
   const seal = server0(facts)?.seal;
-  const isOnPebbleDb = seal?.initialized === true && seal.storageType === "pebbledb";
+  const isOnPebbleDb = seal?.initialized === true && isPebbleDb(seal.storageType);
   if (!isOnPebbleDb || ["second-store", "old-values"].includes(diagnosis.state)) return diagnosis;
   return { ...diagnosis, evidence: [...diagnosis.evidence, ...originEvidence(facts)] };
 }

@@ -10,6 +10,7 @@ import { valueOr } from "../read/observed.ts";
 import type { StatusFacts } from "../read/readStatusFacts.ts";
 import type { ServerRevision } from "../read/server/readRevisions.ts";
 import { troubleOf } from "./evidence.ts";
+import { isPebbleDb } from "../../sources/pebbleDb/pebbleDb.ts";
 
 const FIRST_WITHOUT_RETURN = "2.7";
 
@@ -54,7 +55,7 @@ export function podsWithoutPebbleDb(facts: StatusFacts): PodView[] {
 export function oldestVersionFor(facts: StatusFacts, store: string): string | undefined {
   const serving = servingVersion(facts, store);
   if (serving !== undefined && lacksFileStorage(serving)) return minorOf(serving);
-  const isNewer = store === "pebbledb" || (store === "raft" && podsOnNewerRaft(facts).length > 0);
+  const isNewer = isPebbleDb(store) || (store === "raft" && podsOnNewerRaft(facts).length > 0);
   return isNewer ? FIRST_WITHOUT_RETURN : undefined;
 }
 
@@ -79,7 +80,7 @@ export function isTagOlder(image: string, version: string | undefined): boolean 
 export function isNextTooOld(facts: StatusFacts, store: string): boolean {
   const [next, oldest] = [nextVersion(facts), oldestVersionFor(facts, store)];
   const image = valueOr(facts.statefulSet, undefined)?.image;
-  if (store === "pebbledb" && podsWithoutPebbleDb(facts).some((pod) => pod.image === image)) return true;
+  if (isPebbleDb(store) && podsWithoutPebbleDb(facts).some((pod) => pod.image === image)) return true;
   return next !== undefined && isKnownToBeOlder(next, oldest);
 }
 

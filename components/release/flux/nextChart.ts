@@ -1,5 +1,4 @@
 // Suspending a HelmRelease does not suspend its source, so a version range can select a newer chart during the pause.
-import type { ChartId } from "../../chart/defaults.ts";
 import { numberAt, textAt } from "../../cluster/fields.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import { isExact, plainVersion } from "../../text/version.ts";
@@ -8,6 +7,7 @@ import { helmReleaseOf, type Release, type ReleaseName } from "../release.ts";
 import { chartSource, installedChart } from "./fluxChart.ts";
 import { findSource } from "./fluxSources.ts";
 import { requireHelmRelease } from "./helmRelease.ts";
+import type { ChartId } from "../../sources/sourceKind.ts";
 
 /** Returns the chart with which Flux would upgrade the release now, or undefined if that is not known. */
 export async function nextFluxChart(

@@ -1,6 +1,5 @@
 // Finds out how the server was set up while it ran on the old storage. If the release's values can be read, Helm's history
 // and the record of the pause show that. Otherwise step stop has kept a copy of the server's config, or the user supplies it.
-import type { ChartId } from "../../chart/defaults.ts";
 import { configMapName } from "../../chart/objects.ts";
 import { nameOf, textAt } from "../../cluster/fields.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
@@ -19,7 +18,7 @@ import { serverAtPause } from "./oldServerRecord.ts";
 import { serverTag } from "./imageTags.ts";
 import { leftToChart } from "./pins.ts";
 import { suppliedServer } from "./suppliedServer.ts";
-import type { SourceKind } from "../../sources/sourceKind.ts";
+import type { SourceKind, ChartId } from "../../sources/sourceKind.ts";
 
 export interface FormerServer {
   /** The Helm value from which the chart renders the server's config. */

@@ -1,7 +1,6 @@
 // The Helm values from before the migration may leave the server's config and image to the chart. A newer chart then
 // brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
 // which of the two have to be set explicitly so that the release starts the server on its old store.
-import type { ChartId } from "../../chart/defaults.ts";
 import { VALUES } from "../../chart/values.ts";
 import type { KubeReader } from "../../cluster/kubeClient.ts";
 import type { KubeObject } from "../../cluster/kubeObject.ts";
@@ -16,7 +15,7 @@ import { formerServers, type FormerServer } from "./formerServers.ts";
 import { serverTag, tagInValues } from "./imageTags.ts";
 import { readLiveServer } from "./liveServer.ts";
 import { pinsOf, type Pins } from "./pins.ts";
-import type { SourceKind } from "../../sources/sourceKind.ts";
+import type { SourceKind, ChartId } from "../../sources/sourceKind.ts";
 
 export interface OldServerPlan {
   readonly kind: SourceKind;

@@ -1,13 +1,13 @@
 // Helm's history may be pruned before a rollback. So the pause of a release whose values can be read records how the server
 // runs on the old storage, in an annotation beside that of the original values.
 import { z } from "zod";
-import type { ChartId } from "../../chart/defaults.ts";
 import { VALUES } from "../../chart/values.ts";
 import { containsCredential } from "../../openbao/config/targetValues.ts";
 import type { StepContext } from "../../run/step.ts";
 import { effectiveValues, wantsRaft, type Release } from "../release.ts";
 import { readLiveServer } from "./liveServer.ts";
 import { leftToChart } from "./pins.ts";
+import type { ChartId } from "../../sources/sourceKind.ts";
 
 /** The number is the version of the format. */
 export const FILE_SERVER_ANNOTATION = "openbao-raft-migration/file-server-1";

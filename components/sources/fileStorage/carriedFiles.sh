@@ -158,6 +158,7 @@ refuse_damaged() {
 }
 
 # Prints the JSON fields that report a repair, each preceded by a comma, for the script's result.
+# shellcheck disable=SC2154 # promote.sh sets $superseded.
 repair_facts() {
   [ "$superseded" = no ] || printf ',"superseded":true'
   [ "$restored" -eq 0 ] || printf ',"restoredEntries":%d' "$restored"

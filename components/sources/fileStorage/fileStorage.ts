@@ -1,6 +1,6 @@
 import { isAtLeast, versionNumbers } from "../../text/version.ts";
 import type { SourceKind, SourceStore } from "../sourceKind.ts";
-import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
+import { PEBBLEDB_CHART } from "../pebbleDb/pebbleDb.ts";
 
 export const FILE_STORAGE: SourceKind = {
   type: "file",

@@ -55,7 +55,7 @@ remove_earlier_storage() {
   {
     list_paths . -depth -type d | sed 's|^[.]/||; s|$|/|' | LC_ALL=C grep -aE "^($OWN_PATH)" | tr '\n' '\0' | xargs -0 -r rmdir || true
     for name in $OWN_FOLDERS; do rmdir "$name" || true; done
-    cd "$KEEP"
+    cd "$KEEP" || exit
     rmdir "$1" || true
   } 2> /dev/null
 }

@@ -13,6 +13,7 @@ copy_as() {
   remove_trial_copy && mkdir -p "$KEEP/trial" && copy_storage "$KEEP/trial" "$1"
 }
 
+# shellcheck disable=SC2154 # trial.sh sets $not_copied.
 freeze_entries() {
   # Hard links need the room of a full copy, too, because they keep each file that the server replaces meanwhile.
   # 16 MiB stay free for the server's new entries and the mount tables.
@@ -53,7 +54,7 @@ hash_and_remove_copies() {
 # Sets $copy_ms and $disk_ms for the whole store.
 # If the isolated copy lacks many entries, such as leases or certificates, all entries are copied for the times alone.
 # No server starts on that copy.
-# shellcheck disable=SC2034 # trial.sh reads both.
+# shellcheck disable=SC2034,SC2154 # trial.sh reads both, and timedCopy.sh sets $copied.
 complete_times() {
   total=$(find "$KEEP/trial" -type f -name '_*' | wc -l)
   if [ "$total" -gt "$((copied * 5 / 4))" ]; then

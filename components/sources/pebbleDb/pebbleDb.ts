@@ -1,6 +1,8 @@
-import { PEBBLEDB_CHART } from "../../chart/defaults.ts";
 import { isAtLeast, versionNumbers } from "../../text/version.ts";
 import type { SourceKind } from "../sourceKind.ts";
+
+/** The first version of the official chart whose defaults are OpenBao 2.7 and PebbleDB. */
+export const PEBBLEDB_CHART = "0.30";
 
 /** The end of the name of the fence file (store.sh), which a server prints before it exits. */
 export const PEBBLEDB_FENCE = "this-store-was-migrated-to-raft";
@@ -22,3 +24,8 @@ export const PEBBLEDB: SourceKind = {
   },
   isDefaultOf: ({ name, version }) => name === "openbao" && version.startsWith(`${PEBBLEDB_CHART}.`),
 };
+
+/** Returns true for this storage in particular. To ask whether a server is still on the old store, use `isSource`. */
+export function isPebbleDb(storageType: string | undefined): boolean {
+  return storageType === PEBBLEDB.type;
+}

@@ -240,7 +240,7 @@ describe("stage land with a network policy and a replica policy in Git (F69, H4)
     const changed = git("diff", "--unified=0", "main", "openbao-raft", "--", REPLICA_FLOOR_FILE);
     assert.deepEqual(
       changed.split("\n").filter((line) => /^[-+] /.test(line)),
-      ["-                # OpenBao on the old storage is one node.", "-                - openbao"],
+      ["-                # OpenBao on file storage is one node.", "-                - openbao"],
     );
   });
 

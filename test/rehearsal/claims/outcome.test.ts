@@ -122,7 +122,7 @@ describe("the final verification of a rehearsal or of a fault campaign's run", (
     ],
     [
       "a storage entry was not copied to Raft (F16, F18)",
-      "the Raft store equals the file storage, entry by entry",
+      "the Raft store equals the old store, entry by entry",
       { journal: [...WELL.journal, done("carry", { entries: 5, copied: 4 })] },
     ],
     [

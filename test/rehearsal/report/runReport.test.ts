@@ -116,7 +116,7 @@ describe("the rehearsal's report", () => {
       notChecked: omitted("--context", "kind"),
     });
     assert.match(text, /Cluster \| kind v0\.33\.0/);
-    for (const what of ["Roles", "audit log", "alerts", "External Secrets", "old file storage"])
+    for (const what of ["Roles", "audit log", "alerts", "External Secrets", "old store"])
       assert.match(text, new RegExp(`Not checked \\| .*${what}`));
     assert.doesNotMatch(omitted("--context", "kind", "--carry", "none").join(), /file storage/);
     assert.deepEqual([omitted().length, omitted("--tls").length], [0, 1]);

@@ -28,6 +28,7 @@ import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers.
 import type { MigrationState } from "../../../run/state/migrationState.ts";
 import { deriveState } from "../../../run/state/deriveState.ts";
 import { isSource } from "../../../sources/sourceKinds.ts";
+import { isPebbleDb } from "../../../sources/pebbleDb/pebbleDb.ts";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
@@ -121,7 +122,7 @@ function servesAsRendered(
   const storage = configMap && renderedStorage(configMap);
   const version = tagOf((set && statefulSetView(set).image) ?? "");
   if (storage === undefined) return true;
-  if (storage === "pebbledb" || (isFileStorage(storage) && lacksFileStorage(version))) return false;
+  if (isPebbleDb(storage) || (isFileStorage(storage) && lacksFileStorage(version))) return false;
   if (!isSource(storage) && wasOnSourceAtBackup(migration)) return false;
   const serving = Object.values(answers)
     .flatMap((answer) => (answer.known ? answer.value.seal : []))
@@ -137,7 +138,7 @@ function mayBeOnWrongStore(answer: ServerAnswer | undefined, migration: Migratio
   if (answer?.known !== true || migration.recorded.phase.name !== "preparing") return false;
   const { initialized, storageType } = answer.value.seal;
   return (
-    !initialized || storageType === "pebbledb" || (storageType === "raft" && wasOnSourceAtBackup(migration))
+    !initialized || isPebbleDb(storageType) || (storageType === "raft" && wasOnSourceAtBackup(migration))
   );
 }
 

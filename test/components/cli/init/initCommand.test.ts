@@ -12,7 +12,7 @@ describe("init for a healthy server that this release does not migrate", () => {
 
   for (const [storage, version, name] of [
     ["postgresql", "2.6.6", "PostgreSQL"],
-    ["pebbledb", "2.7.4", "PebbleDB"],
+    ["pebbledb", "2.8.1", "OpenBao 2.8.1"],
     ["raft", "2.8.0", "OpenBao 2.8.0"],
   ] as const)
     it(`says so for ${name}, writes nothing, and names no next command`, async () => {

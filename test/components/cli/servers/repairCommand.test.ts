@@ -100,7 +100,7 @@ describe("the command repair", () => {
   it("refuses to run if somebody has rolled the server back to file storage by hand", () => {
     const cluster = overwritten();
     cluster.server(0).seal["storage_type"] = "file";
-    return changesNothing(cluster, "I1", /file storage again/);
+    return changesNothing(cluster, "I1", /old store again/);
   });
 
   it("only unseals the servers if an interrupted run has already applied the Raft values", async () => {

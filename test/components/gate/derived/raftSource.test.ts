@@ -127,7 +127,7 @@ for (const mode of ["standalone", "ha"])
       };
       assert.match(await finding(), /caches the transit keys/);
       fixture.servers["openbao-0"]!.data!["GET /v1/sys/config/state/sanitized"] = { disable_cache: true };
-      assert.match(await finding(), /no Raft leader caches/);
+      assert.match(await finding(), /no server on Raft or PebbleDB caches/);
     });
 
     it("refuses a node whose id would change at its next restart", async () => {

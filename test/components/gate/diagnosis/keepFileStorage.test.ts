@@ -20,7 +20,7 @@ import { DELETE, OLD, rollBackTo, shown, STATUS, updated } from "../../../suppor
 
 const FLUX_RESCUE = [
   "kubectl -n openbao annotate helmrelease openbao kustomize.toolkit.fluxcd.io/reconcile=disabled --overwrite",
-  "kubectl -n openbao patch helmrelease openbao --type=merge --patch-file file-storage.yaml",
+  "kubectl -n openbao patch helmrelease openbao --type=merge --patch-file old-storage.yaml",
   STATUS,
 ];
 const DELIVERIES = [
@@ -94,7 +94,7 @@ describe("the remedy for an unmigrated server that has received another cluster'
   it("is also shown by the preview if Flux has not applied the values yet", async () => {
     const fixture = rendered(standaloneFixture()).patch(RELEASE, { spec: { values: raftValues("", 3) } });
     const { findings } = await shown(fixture, { delivery: "flux" });
-    assert.match(findings, /values-match-store[^]*--patch-file file-storage\.yaml/);
+    assert.match(findings, /values-match-store[^]*--patch-file old-storage\.yaml/);
   });
 
   it("has no command that patches a HelmRelease that the cutover has paused", async () => {

@@ -22,7 +22,7 @@ function serving(fixture: GateFixture, storage: string, version: string): GateFi
 
 const REFUSED = [
   ["PostgreSQL", () => serving(standaloneFixture(), "postgresql", "2.6.6"), {}],
-  ["PebbleDB", () => serving(standaloneFixture(), "pebbledb", "2.7.4"), {}],
+  ["OpenBao 2.8.1", () => serving(standaloneFixture(), "pebbledb", "2.8.1"), {}],
   ["OpenBao 2.8.0", () => serving(soleRaftFixture(), "raft", "2.8.0"), NONE],
   ["OpenBao 2.10.1", () => serving(soleRaftFixture(), "raft", "2.10.1"), NONE],
   ["OpenBao 3.0.0", () => serving(soleRaftFixture(), "raft", "3.0.0"), NONE],

@@ -54,7 +54,7 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
       const { text, commands, problems } = await shown(plant(helmFixture()));
       const cause =
         name === "initialised"
-          ? /initialised beside the old store/
+          ? /initialised beside the file storage/
           : /OpenBao 2.7.3, which has no file storage/;
       assert.match(text, RegExp(`${cause.source}.* intact.*do not initialise`, "i"));
       assert.deepEqual([commands, problems], [rollBackTo(1), 1]);

@@ -156,7 +156,7 @@ describe("a server on an initialised PebbleDB store, after revisions on file sto
   it("is told that secrets may be missing if the copy was not finished", async () => {
     const { state, text } = await shown(withVolume(converted(), MOVED, ["locked", "./file"], ...COPY));
     assert.equal(state, "second-store");
-    assert.match(text, /copy from the old store in \/openbao\/data\/file was not finished/);
+    assert.match(text, /copy from the file storage in \/openbao\/data\/file was not finished/);
     assert.doesNotMatch(text, /OLD unseal key/);
   });
 

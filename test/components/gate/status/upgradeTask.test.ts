@@ -152,7 +152,7 @@ describe("the task to upgrade OpenBao after stage land", () => {
   it("names the HelmRelease for Flux, and the dependency of a parent chart", async () => {
     assert.match(
       await taskOf(migrated(), {}),
-      /set spec\.chart\.spec\.version .* to 0\.30\.9, and server\.image\.tag to 2\.7\.4 .* HelmRelease openbao\/openbao\. Keep this change from servers on file storage/,
+      /set spec\.chart\.spec\.version .* to 0\.30\.9, and server\.image\.tag to 2\.7\.4 .* HelmRelease openbao\/openbao\. Keep this change from servers that are not migrated/,
     );
     assert.match(
       await taskOf(migrated(), { helmRelease: { dependency: "bao" } }),

@@ -9,6 +9,7 @@ import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput.
 import { configOf } from "../../../support/fixtures/gateFixture.ts";
 import { StepFixture, POD, STATEFUL_SET } from "../../../support/fixtures/stepContext.ts";
 import { statefulSet } from "../../../support/fixtures/workloadObjects.ts";
+import { readJobScripts } from "../../../../components/jobs/jobFiles.ts";
 
 describe("the pod of a Job", () => {
   const set = statefulSet(1) as unknown as V1StatefulSet;
@@ -128,11 +129,9 @@ describe("the pod of a Job", () => {
       const key = /^metadata\.annotations\['(.*)'\]$/.exec(fieldRef!.fieldPath)![1]!;
       return [path, metadata!.annotations![key]];
     });
-    assert.deepEqual(texts, [
-      ["carry.sh", readFileSync("components/sources/fileStorage/carry.sh", "utf8")],
-      ["prelude.sh", readFileSync("components/jobs/prelude.sh", "utf8")],
-      ["bashTools.sh", readFileSync("components/jobs/bashTools.sh", "utf8")],
-      ["forth.hcl", 'path = "/scratch/raft"\n'],
-    ]);
+    const scripts = readJobScripts({ script: "carry.sh" });
+    assert.equal(scripts["carry.sh"], readFileSync("components/sources/fileStorage/carry.sh", "utf8"));
+    assert.equal(scripts["bashTools.sh"], readFileSync("components/jobs/bashTools.sh", "utf8"));
+    assert.deepEqual(texts, [...Object.entries(scripts), ["forth.hcl", 'path = "/scratch/raft"\n']]);
   });
 });

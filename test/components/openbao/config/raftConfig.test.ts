@@ -234,14 +234,6 @@ storage "file" {
     "storage that is already Raft": [RAFT, /\(line 9\) is of type "raft", and only "file"/],
     "an unknown storage key": [STANDALONE.replace("path =", "paht ="), /storage block \(line 8\) has "paht"/],
     ha_storage: [`ha_storage "consul" {}\n${STANDALONE}`, /has a ha_storage block/],
-    "self-initialisation (I27)": [
-      `${STANDALONE}initialize "audit" {\n request "enable" {\n  operation = "update"\n }\n}\n`,
-      /has an initialize stanza/,
-    ],
-    "self-initialisation in JSON (I27)": [
-      '{"initialize": {"audit": {"request": {}}}, "storage": {"file": {"path": "/d"}}, "listener": {"tcp": {}}}',
-      /has an initialize stanza/,
-    ],
     disable_clustering: [`disable_clustering = "true"\n${STANDALONE}`, /Raft needs clustering/],
     "a config without a listener": ['storage "file" { path = "/d" }', /no tcp listener/],
     "an unreadable address": [
@@ -267,5 +259,24 @@ storage "file" {
       () => raftConfig('seal "transit" { token = "hvs.secret" = }', OPTIONS),
       (error: Error) => !error.message.includes("hvs.secret"),
     );
+  });
+});
+
+describe("raftConfig for a server on PebbleDB", () => {
+  const onPebbleDb = STANDALONE.replace('storage "file"', 'storage "pebbledb"').replace(
+    "/openbao/data",
+    "/openbao/data/pebbledb",
+  );
+  const options = { ...OPTIONS, dataPath: "/openbao/data" };
+
+  it("puts Raft at the root of the volume, which exists on a follower too", () =>
+    assert.equal(raftConfig(onPebbleDb, options), raftConfig(STANDALONE, OPTIONS)));
+
+  it("removes the initialize blocks, with which each follower would start a cluster of its own (I27)", () => {
+    const initialize = 'initialize "audit" {\n request "enable" {\n  operation = "update"\n }\n}\n';
+    assert.equal(raftConfig(onPebbleDb + initialize, options), raftConfig(STANDALONE, OPTIONS));
+    const listener = { tcp: { address: "[::]:8200", tls_disable: 1 } };
+    const map = { initialize: { audit: { request: {} } }, storage: { pebbledb: { path: "/d" } }, listener };
+    assert.doesNotMatch(JSON.stringify(raftConfig(JSON.stringify(map), options)), /initialize|pebbledb/);
   });
 });

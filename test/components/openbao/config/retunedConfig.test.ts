@@ -22,7 +22,7 @@ describe("a deployed Raft config whose store now needs a larger max_entry_size a
         const needs = { maxEntrySize: 9_000_000, disablesCache: true };
         const retuned = retunedConfig(old, { ...OPTIONS, ...needs });
         assert.equal(typeof retuned, typeof old);
-        assert.deepEqual(deployedOptions(retuned), { ...needs, keepsStandbyReads: false });
+        assert.deepEqual(deployedOptions(retuned), { ...needs, keepsStandbyReads: false, dataPath: "/d" });
         assert.match(JSON.stringify(retuned), /max_transaction_size\W+18000000/);
         assert.equal(retunedConfig(retuned, { ...OPTIONS, ...needs }), retuned);
       });

@@ -120,7 +120,7 @@ describe("a post-renderer that shows only in Helm's release record", () => {
       await found(recorded(raft(3), NODE_ID, "raft")),
       /Helm's record gives .* 1 replica, expected 3/,
     );
-    assert.match(await found(recorded(raft(1), NODE_ID, "file")), /file storage/);
+    assert.match(await found(recorded(raft(1), NODE_ID, "file")), /the old storage, expected Raft/);
   });
 
   it("is refused after the upgrade, but not in the next preview while the HelmRelease is still suspended", async () => {

@@ -51,7 +51,7 @@ describe("step file-copy, with files that are not storage entries", () => {
     await Promise.all([untidy.run(fileCopy), tidy.run(fileCopy)]);
     assert.match(
       untidy.said.join(" ").replace(/\s+/g, " "),
-      /no other server gets them: - data volume: a copy of the file storage.* in "old\/"; some files in "audit\/"; "a\?b"; and 2 more/,
+      /no other server gets them: - data volume: another copy of OpenBao's files.* in "old\/"; some files in "audit\/"; "a\?b"; and 2 more/,
     );
     assert.doesNotMatch(tidy.said.join(), /not storage entries/);
   });

@@ -48,7 +48,7 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
     await refuses(
       swap(fixture),
       "F78",
-      /cannot be stored in the old storage.*openbao-0 serves from Raft again.*rollback -- prod --one-node/s,
+      /cannot be a file name.*openbao-0 serves from Raft again.*rollback -- prod --one-node/s,
     );
     assert.equal(
       otherModeRefusal(deriveState(await fixture.context.journal.entries()), "one-node"),
@@ -58,7 +58,7 @@ describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)",
 
   it("restarts the server on Raft if the old file storage is damaged, and says that the next run builds a new one (F18)", async () => {
     const fixture = await stopped(37, { problem: "file-storage-damaged", damagedEntries: 3 });
-    await refuses(swap(fixture), "F18", /power failure.*serves from Raft again.*builds a new file storage/s);
+    await refuses(swap(fixture), "F18", /power failure.*serves from Raft again.*builds a new store/s);
   });
 
   it("restarts the server on Raft if a new trial is needed and there is no token (F27)", async () => {

@@ -21,7 +21,7 @@ describe("a rollback is refused (hazard F67)", () => {
     const { message } = await refusesToAct(rollbackBegin, fixture, "F79");
     assert.match(
       message,
-      /made permanent by stage land.*file storage was last written at .* ago.*every write since then would be lost/,
+      /made permanent by stage land.*old store was last written at .* ago.*every write since then would be lost/,
     );
   });
 

@@ -30,8 +30,8 @@ const templateVersion = (fixture: GateFixture, version: string) =>
     STATEFUL_SET,
     template({ containers: [{ name: "openbao", image: `openbao:${version}` }] }),
   );
-const SELF_INIT =
-  'listener "tcp" {\n tls_disable = true\n}\nstorage "file" {\n path = "/openbao/data"\n}\ninitialize "x" {}\n';
+const HA_STORAGE =
+  'listener "tcp" {\n tls_disable = true\n}\nstorage "file" {\n path = "/openbao/data"\n}\nha_storage "consul" {}\n';
 /** Suspends the HelmRelease, and gives it another image tag than the one that was applied. */
 const suspendedTag = (fixture: GateFixture, tag: string) =>
   fixture.patch(RELEASE, { spec: { suspend: true, values: { server: { image: { tag } } } } });
@@ -54,10 +54,10 @@ export const versionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-config",
-    title: "an initialize stanza, which would initialise each new server (I27)",
+    title: "a ha_storage block, with which no server starts on Raft",
     plant: (fixture) =>
-      fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: SELF_INIT } } } } }),
-    found: /an initialize stanza/,
+      fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: HA_STORAGE } } } } }),
+    found: /a ha_storage block/,
   },
   {
     check: "listener-tls",
