@@ -57,7 +57,7 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
         : []),
       ...(isSource(storageType) && !facts.volumeStores.known
         ? [
-            "If you have converted the store on purpose, run this command again as a user who may use kubectl exec, so that it can compare the stores.",
+            "If you have converted the store on purpose, use a kubeconfig that allows kubectl exec, so that the program can compare the stores.",
           ]
         : []),
     ],
