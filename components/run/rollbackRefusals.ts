@@ -3,6 +3,7 @@ import { docsPath } from "../config/commands.ts";
 import type { MigrationMethod } from "../config/migrationMethod.ts";
 import type { OldStore, MigrationState } from "./state/migrationState.ts";
 import { isSource } from "../sources/sourceKinds.ts";
+import { amount } from "../text/text.ts";
 
 /**
  * Formats a time with its age, such as "2026-11-24T12:00:00Z, 3.5 hours ago". Returns "an unknown time" if
@@ -12,7 +13,7 @@ export function formatAge(time: string | undefined, now: Date): string {
   const ms = Date.parse(time ?? "");
   if (time === undefined || Number.isNaN(ms)) return "an unknown time";
   const minutes = Math.max(0, (now.getTime() - ms) / 60_000);
-  const age = minutes < 120 ? `${Math.round(minutes)} minutes` : `${(minutes / 60).toFixed(1)} hours`;
+  const age = minutes < 120 ? amount(Math.round(minutes), "minute") : `${(minutes / 60).toFixed(1)} hours`;
   return `${time}, ${age} ago`;
 }
 
