@@ -136,4 +136,5 @@ serve() {
   done
 }
 
-report_server_log() { print_log_problems "$log" 20 | sed 's/^/@said /'; }
+# A server that has initialised itself has no recovery key, and warns of that at every start.
+report_server_log() { print_log_problems "$log" 20 | sed '/upgrade seal keys failed.*no recovery key found/d; s/^/@said /'; }

@@ -92,9 +92,9 @@ export async function readChanges(
       ? `Changes to the server config, which replaces any ${VALUES.raftConfig}:`
       : `Changes to the server config (${VALUES.raftConfig}):`,
     ...diff,
-    ...(initializes ? INITIALIZE_REMOVED : []),
     ...(diff.some((line) => /^ {2}- +"?node_id\b/.test(line)) ? [NODE_ID_REASON] : []),
     ...(reasons.length > 1 ? [BOTH_REASONS] : reasons),
+    ...(initializes ? INITIALIZE_REMOVED : []),
   ];
 }
 
