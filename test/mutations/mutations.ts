@@ -319,7 +319,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (uid === undefined) return;",
     by: "return;",
     test: "test/components/steps/cutover/roll.test.ts",
-    red: /stops a pod of the old revision, and copies the file storage again/,
+    red: /stops a pod of the old revision, and copies the old store again/,
   },
   {
     bug: "OnDelete boot",
@@ -463,7 +463,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (isNarrowed(service)) await patchSelector(ctx, null);",
     by: "",
     test: "test/invariants/deadEnds.test.ts",
-    red: /if the Service has to route to the server on file storage again/,
+    red: /if the Service has to route to the server on the old storage again/,
   },
   {
     bug: "cleaned name",
