@@ -85,7 +85,7 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
   {
     name: "tool-contracts",
     from: "--long",
-    minutes: 21,
+    minutes: 23,
     command: mocha(`test/contract/!(${PULUMI_CONTRACTS}).test.ts`, ...IN_MEMORY),
   },
   {

@@ -61,7 +61,7 @@ describe("step roll (hazards I4, I40)", () => {
     ["of the new revision that started on the old ConfigMap", () => flipped().pod0("rev-2")],
     ["of the old revision that does not answer", () => silent(flipped())],
   ] as const)
-    it(`stops a pod ${what}, and copies the file storage again before it starts Raft (F68)`, async () => {
+    it(`stops a pod ${what}, and copies the old store again before it starts Raft (F68)`, async () => {
       const done = scaled(jobsEnd(fixture(), 0, { entries: 6 }));
       const { result, observed } = await done.fixture.run(roll);
       assert.equal(result, "done");
