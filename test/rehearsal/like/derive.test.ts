@@ -226,6 +226,12 @@ describe("the source server that rehearse --like derives from production", () =>
     assert.equal(sourceLike({ hasActiveService: true }).options.mode, undefined);
   });
 
+  it("is on PebbleDB, in the chart's folder, if production is", () => {
+    const { options, config } = sourceLike({ serverConfig: PLAIN_CONFIG.replace("file", "pebbledb") });
+    assert.deepEqual([options.method, options.storage], ["migrate", "pebbledb"]);
+    assert.match(config, /storage "pebbledb" \{\s+path = "\/openbao\/data\/pebbledb"/);
+  });
+
   it("is on file storage if production has already migrated from file storage to Raft", () => {
     assert.equal(sourceLike({ serverConfig: PLAIN_CONFIG.replace("file", "raft") }).options.storage, "file");
   });
