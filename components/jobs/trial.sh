@@ -98,7 +98,9 @@ checked_at=$(date +%s)
 # --- 4. Save the mount tables, if a child namespace has its own ---
 copy_to_files
 saved_tables=0
-rm -rf "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
+# Even an empty marker tells a rollback that the tables need a repair.
+[ ! -f "$KEEP/tables.replaced" ] || : > "$KEEP/tables.replaced"
+rm -rf "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
 if grep -q '  namespaces/' "$WORK/tables.joined"; then
   (cd "$WORK/back" && for folder in core namespaces/*/core; do
     for name in mounts auth local-mounts local-auth; do
@@ -110,6 +112,8 @@ if grep -q '  namespaces/' "$WORK/tables.joined"; then
   cp "$WORK/tables" "$KEEP/tables.replaced"
   flush "$KEEP/tables.replaced" "$KEEP"
   saved_tables=$(cd "$KEEP/tables" && find . -type f | wc -l)
+else
+  rm -f "$KEEP/tables.replaced"
 fi
 
 # Save Raft's TLS keyring, and the checksums with which carry.sh checks that it is still usable. Errors are

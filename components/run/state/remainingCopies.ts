@@ -151,7 +151,10 @@ function onFirstVolume(
     copies.push(
       ["backup", cleanup !== undefined || usesBackup ? undefined : last(isEntryOf("file-copy", "done"))],
       // The cleanup of release 1.4 and earlier left these, and did not report it.
-      ["rolled-back-files", last((entry) => isSwap(entry) && entry.observed.kept !== undefined)],
+      [
+        "rolled-back-files",
+        last((entry) => isSwap(entry) && (entry.observed.kept ?? entry.observed.rebuilt) !== undefined),
+      ],
       ["changed-entries", (cleanup?.observed.kept ?? 0) > 0 ? cleanup?.time : undefined],
     );
   return [

@@ -53,6 +53,11 @@ write_manifest() {
     [ "$(tr -cd '\0' < "$2.files" | wc -c)" -eq "$(wc -l < "$2.sums")" ] && sort "$2.sums" > "$2"
 }
 
+# Succeeds if the store in folder $1 has exactly the entries of the manifest $2.
+has_entries_of() {
+  read_entries "$1" "$WORK/again" && write_manifest "$WORK/again" "$2.again" && cmp -s "$2" "$2.again"
+}
+
 # Prints the size of each entry's file in folder $1.
 print_entry_sizes() {
   find "$1" -type f -print0 2> /dev/null | xargs -0 -r stat -c %s 2> /dev/null

@@ -28,9 +28,10 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find g
 
 # Replaces the copy with a new store on which a server can be unsealed. It lacks the issuers of identity tokens.
 cure_backup() {
-  cure_tables "$WORK/entries" && copy_store file "$WORK/entries" pebbledb "$WORK/cured" ||
+  cure_tables "$WORK/entries" && write_manifest "$WORK/entries" "$WORK/cured.manifest" && copy_store file "$WORK/entries" pebbledb "$WORK/cured" ||
     finish "$EXIT_STORE_NOT_READ" "{\"problem\":\"store-not-read\",\"why\":\"$(classify_failure "$WORK/cured.log")\"}"
   rm -rf "$PARTIAL" && mkdir "$PARTIAL" && copy_store_files "$WORK/cured" "$PARTIAL" || finish "$EXIT_CANNOT_WRITE" "$not_copied"
+  has_entries_of "$PARTIAL" "$WORK/cured.manifest" || finish "$EXIT_STORE_NOT_READ" '{"problem":"store-not-read","why":"the copy differs"}'
 }
 
 begin_backup

@@ -32,7 +32,8 @@ carry_back() {
 rebuild_old_store() {
   [ -f "$KEEP/tables.replaced" ] || return 0
   rm -rf "$FILES"
-  mkdir "$WORK/old" && copy_store_files "$STORE" "$WORK/old" && read_entries "$WORK/old" "$FILES" || refuse_new_store
+  mkdir "$WORK/old" && copy_store_files "$STORE" "$WORK/old" || refuse_new_store
+  require_entries "$WORK/old" "$FILES"
   has_stale_tables "$FILES" || return 0
   cure_tables "$FILES" || refuse_new_store
   build_outgoing_store rebuilt
@@ -47,8 +48,7 @@ build_outgoing_store() {
   mkdir "$KEEP/outgoing" && copy_store_files "$WORK/file" "$KEEP/outgoing" &&
     flush "$KEEP/outgoing"/* "$KEEP/outgoing" || { rm -rf "$KEEP/outgoing" && finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
   wait "$!"
-  read_entries "$KEEP/outgoing" "$WORK/again" && write_manifest "$WORK/again" "$WORK/outgoing.manifest" &&
-    cmp -s "$WORK/files.manifest" "$WORK/outgoing.manifest" || refuse_new_store
+  has_entries_of "$KEEP/outgoing" "$WORK/files.manifest" || refuse_new_store
   set_fence
   for name in replaced-store replaced-store.partial; do move_aside "$KEEP/$name"; done
   echo "$1" > "$KEEP/returning.partial"

@@ -141,7 +141,8 @@ function hasCopiedBack(migration: MigrationState): boolean {
 /** Warns if the rollback has copied a Raft store that no server could be asked about. */
 async function knowsRaftIssuers(ctx: StepContext): Promise<boolean> {
   const migration = await readState(ctx);
-  if (lastIssuerRecord(migration, "rollback-issuer-record") !== undefined) return true;
+  if (!hasCopiedBack(migration) || lastIssuerRecord(migration, "rollback-issuer-record") !== undefined)
+    return true;
   ctx.log(
     "Raft was not available before this rollback, so its issuer of identity tokens could not be read. If somebody has set or changed that issuer since the cutover, write it again in each namespace:",
     issuerCommands({ "": "URL" }),

@@ -88,7 +88,8 @@ for (const folder of ["pebbledb", ""])
         for (const [mode, rollback] of Object.entries({ keeps: KEEP_WRITES, discards: DISCARD_WRITES }))
           it(`rebuild the store in a rollback that ${mode} writes, also after a failed copy`, () => {
             const entries = volume.storeEntries();
-            volume.put(`${KEEP}/tables.replaced`, "of an earlier trial");
+            // A trial that was killed leaves this marker empty.
+            volume.put(`${KEEP}/tables.replaced`, "");
             volume.complete(GUARD);
             const { rebuilt, kept } = volume.complete(rollback);
             assert.deepEqual([rebuilt, kept, tablesIn(inStore("000002.log"))], [true, undefined, CURED]);
