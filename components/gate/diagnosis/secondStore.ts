@@ -57,7 +57,7 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
         : []),
       ...(isSource(storageType) && !facts.volumeStores.known
         ? [
-            "If you have converted the store on purpose, use a kubeconfig that allows kubectl exec, so that the program can compare the stores.",
+            "If you have converted the store on purpose, use a kubeconfig with the permission for pods/exec, so that the program can compare the stores.",
           ]
         : []),
     ],
