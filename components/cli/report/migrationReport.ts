@@ -378,8 +378,7 @@ function describeVerification(entry: JournalEntry): string | undefined {
     return `${sentence}. ${notComparedSentence(compared) ?? ""}`.trim();
   }
   const file = step("backup-file").result?.observed;
-  if (file)
-    return `the old store was backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
+  if (file) return `the old store was backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
   const snapshot = lastVerifiedSnapshot(records)?.observed;
   if (snapshot)
     return `a snapshot was restored, with ${formatCount(snapshot.equal)} items equal; its SHA-256: ${snapshot.sha256}`;

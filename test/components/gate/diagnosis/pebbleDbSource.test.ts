@@ -55,7 +55,11 @@ describe("a server whose old store is PebbleDB", () => {
       ...state,
       cachingMounts: known(sampleOf(["transit/"])),
       serverConfig: known({ ...state.serverConfig.value!, storage: "pebbledb" }),
-      release: known({ ...state.release.value!, mode: "standalone", imageTag: "2.7.3" }),
+      release: known({
+        ...state.release.value!,
+        mode: "standalone",
+        imageTag: { kind: "text", shown: "2.7.3", text: "2.7.3" },
+      }),
     });
     assert.equal(remedy[0], STORE_KEYS_FIRST[0]);
   });

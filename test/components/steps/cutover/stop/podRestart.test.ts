@@ -130,11 +130,7 @@ describe("a cutover that copies the data in an init container during one restart
     });
 
   for (const [failure, status, message] of [
-    [
-      "differs from the old store",
-      ended(32, { problem: "manifests-differ" }),
-      /differs from the old store/,
-    ],
+    ["differs from the old store", ended(32, { problem: "manifests-differ" }), /differs from the old store/],
     ["was killed again and needs more memory", ended(137, undefined, 1), /more memory/],
   ] as const)
     it(`reports a copy that ${failure}, keeps its pod, and uses a Job in the next run`, async () => {
