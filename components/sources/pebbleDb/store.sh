@@ -11,8 +11,8 @@
 FOLDER=$(cat /job/folder 2> /dev/null || true)
 STORE=$DATA${FOLDER:+/$FOLDER}
 
-# PebbleDB takes the end of this name for its format version. A server exits with that text before it changes any file, also
-# if the folder has nothing else.
+# The fence file keeps a server from starting on this store. PebbleDB expects a version number at the end of such a name, so the
+# server prints the words there as an error, and exits before it changes any file. That also works in an empty folder.
 # shellcheck disable=SC2034 # guardFiles.sh uses it.
 FENCE=$STORE/marker.format-version.999999.this-store-was-migrated-to-raft
 # A file that every such store has.
