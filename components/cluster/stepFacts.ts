@@ -186,6 +186,8 @@ export interface NotCompared {
   byNameOnly: number;
   /** True if that is because the store is large, and only a sample of each mount's secrets was read. */
   sampled: boolean;
+  /** In the rollback of a large store, the trial leaves those items for the comparison afterwards, which reads each of them. */
+  outsideSample: "read-later" | "read";
   mountsNotCompared: number;
   typesNotCompared: string;
 }

@@ -10,11 +10,7 @@ export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison & E
 /** Says what the items were compared on, in the sentence of a trial migration or a trial of a rollback. */
 export const ON_TRIAL_COPY = "on a trial copy";
 
-const SAMPLE_REASON =
-  ", because a large store is compared by its lists and a sample of each mount. The cutover verifies the bytes of all their storage entries";
-
-const LOCKED_REASON =
-  ", because their earlier digests open only with the token or the stored unseal key of the run that took the inventory";
+const BY_SAMPLE = "because a large store is compared by its lists and a sample of each mount";
 
 /** Formats a number of items, such as "1 item" or "1,204 items". */
 export function formatItems(count: number): string {
@@ -81,15 +77,25 @@ export function notComparedSentence(counts: ComparisonCounts): string | undefine
     entriesNotCompared = 0,
     byNameOnly = 0,
   } = counts;
-  const reason = counts.wasLocked === true ? LOCKED_REASON : counts.sampled === true ? SAMPLE_REASON : "";
   const parts = [
     mounts > 0 &&
       `the content of ${mounts} ${mounts === 1 ? "mount or path" : "mounts or paths"} (${clean(typesNotCompared, 300)})`,
     entriesNotCompared > 0 && `${formatItems(entriesNotCompared)} that could not be read`,
     byNameOnly > 0 &&
-      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked to exist${reason}`,
+      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked ${describeLesserCheck(counts)}`,
   ].filter(Boolean);
   return parts.length === 0 ? undefined : `Not compared through the API: ${parts.join("; ")}.`;
+}
+
+/** Says what was checked of the items whose values were not compared, and why. */
+function describeLesserCheck({ wasLocked, sampled, outsideSample }: ComparisonCounts): string {
+  if (wasLocked === true)
+    return "to exist, because their earlier digests open only with the token or the stored unseal key of the run that took the inventory";
+  if (outsideSample === "read") return `to be readable, ${BY_SAMPLE}`;
+  if (outsideSample === "read-later") return `to exist, ${BY_SAMPLE}. Each of them is read after the outage`;
+  return sampled === true
+    ? `to exist, ${BY_SAMPLE}. The cutover verifies the bytes of all their storage entries`
+    : "to exist";
 }
 
 /**

@@ -42,6 +42,8 @@ export interface RollbackTrialOptions {
   readonly quiet: readonly string[];
   /** The size of the store, if it is known. */
   readonly size: Pick<Facts<"rollback-trial">, "entries" | "bytes"> | undefined;
+  /** Chooses from a listing the secrets whose values are read. @default all are read, without a listing first */
+  readonly chooseSample?: ((listing: Inventory) => ReadonlySet<string> | undefined) | undefined;
 }
 
 /**
@@ -52,6 +54,8 @@ export interface RollbackTrialResult {
   readonly facts: Facts<"rollback-trial">;
   readonly onRaft: Inventory;
   readonly onFiles: Inventory;
+  /** True if both have the values of only a sample of the secrets. */
+  readonly sampled: boolean;
 }
 
 /**
@@ -72,18 +76,19 @@ export async function runRollbackTrial(
     // rekeyed since, and this trial of the rollback tests the current key.
     const during = await createStartHandler(ctx, copy, running, () => ctx.keys());
     const window = await windowFor(ctx.kube, ctx.input.namespace, running.pod);
-    const onRaft = await during(1, async (bao, token) => {
-      const read = withoutSelfMade(await takeInventory(bao, token, { hmacKey, window }));
+    const { onRaft, sample } = await during(1, async (bao, token) => {
+      const { chooseSample } = options;
+      const listing = chooseSample && (await takeInventory(bao, token, { hmacKey, window, namesOnly: true }));
+      const sample = listing && chooseSample(listing);
+      const read = await takeInventory(bao, token, { hmacKey, window, before: listing, sample });
       if (!kind.isDatabase) await joinMountTables(bao, token);
-      return read;
+      return { onRaft: withoutSelfMade(read), sample };
     });
     await during(2, () => Promise.resolve());
-    return {
-      onRaft,
-      onFiles: await during(3, (bao, token) =>
-        takeInventory(bao, token, { hmacKey, before: onRaft, window }),
-      ),
-    };
+    const onFiles = await during(3, (bao, token) =>
+      takeInventory(bao, token, { hmacKey, before: onRaft, window, sample }),
+    );
+    return { onRaft, onFiles, sampled: sample !== undefined };
   });
   return { facts, ...found };
 }

@@ -76,7 +76,11 @@ export function judgeLiveServer(
   const isStrict = options.inUse !== true;
   const warnings = [...further, ...decreaseWarnings(comparison)];
   for (const line of [...(isStrict ? differenceLines(comparison) : []), ...warnings]) ctx.log(line);
-  const facts = { ...comparisonFacts(comparison), ...(isSampled === true && { sampled: true }) };
+  const facts: ComparisonFacts = {
+    ...comparisonFacts(comparison),
+    ...(isSampled === true && { sampled: true }),
+    ...(options.readsListed === true && { outsideSample: "read" }),
+  };
   concludeComparison(ctx, facts, {
     judge() {
       if (isStrict) assertNothingLost(comparison, stillIntact);

@@ -1,10 +1,11 @@
 // Chooses the KV secrets whose values are compared in a large store. The migration method migrate verifies every storage
 // entry by its hash, and opens those whose names could change, so reading through the API only has to show that each mount
-// loads. The other KV v2 secrets are never decrypted.
+// loads. The other KV v2 secrets are never decrypted. The trial of a rollback reads a sample too, and step rollback-compare
+// decrypts the others once OpenBao is available again.
 import type { Inventory, InventoryEntry } from "./entries.ts";
 
 /** A store with at most this many items is compared completely. */
-const MAX_SMALL_STORE = 10_000;
+export const MAX_SMALL_STORE = 10_000;
 const SECRETS_PER_MOUNT = 100;
 
 export function isLargeStore({ entries }: Inventory): boolean {

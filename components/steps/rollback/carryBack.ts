@@ -30,6 +30,7 @@ import {
   LOG_CUT_SHORT,
   PEBBLEDB_REFUSALS,
 } from "../../jobs/pebbleDbRefusals.ts";
+import type { ComparisonFields } from "../../run/stepInput.ts";
 
 /**
  * The Job's exit code if Raft's mount tables differ from those that step rollback-trial converted for file
@@ -74,7 +75,7 @@ export class NothingMoved extends Refused {}
  * @throws NothingMoved if the Job refused before it changed either store
  */
 export async function carryBack(
-  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  ctx: StepContext<ComparisonFields | "trial">,
   setAsideJob: NodeJob,
 ): Promise<Facts<"rollback-swap">> {
   const migration = await readState(ctx);
@@ -113,7 +114,7 @@ export async function carryBack(
  * the outage has to end on Raft.
  */
 async function tryWithToken(
-  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  ctx: StepContext<ComparisonFields | "trial">,
   node: string | undefined,
 ): Promise<void> {
   try {

@@ -3,7 +3,8 @@
 // After: the journal records how much of the inventory "cutover" was found, and how much of the content on
 // Raft is missing. Differences do not stop the rollback, because the old store was verified against its
 // manifest, and no better store exists. In the mode keep-writes, the content is compared with what the trial
-// of the rollback read from Raft, and the same differences stop the step as in the cutover. Without a valid
+// of the rollback read from Raft, and the same differences stop the step as in the cutover. A secret outside that trial's
+// sample must be readable. Without a valid
 // token, the step waits for one. If the writes were discarded, a rejected token skips the comparison instead.
 import { KubeError } from "../../cluster/kubeClient.ts";
 import { differences, NOT_ON_COPIES, withoutIssuers } from "../../openbao/inventory/compareCopies.ts";
@@ -128,11 +129,13 @@ async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Fa
   const before = await loadIfComplete(ctx, "rollback");
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
   const pod = `${ctx.input.release}-0`;
-  const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
+  const { sampled, withoutMounts } = (await resultOf(ctx, "rollback-trial"))?.observed ?? {};
+  // The secrets outside the trial's sample are read now. OpenBao's encryption detects any changed byte, and any other name.
+  const readsListed = sampled === true;
+  const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: !readsListed });
   // The inventory was read from an isolated copy. What such a copy lacks was not compared, and must not count as added.
-  const withoutMounts = (await resultOf(ctx, "rollback-trial"))?.observed.withoutMounts === true;
   const empty = (await listMounts(ctx.bao(pod), await ctx.token())).filter(({ type, isQuiet }) =>
-    withoutMounts ? !/^(ns_)?(identity|system|token|cubbyhole)$/.test(type) : !isQuiet,
+    withoutMounts === true ? !/^(ns_)?(identity|system|token|cubbyhole)$/.test(type) : !isQuiet,
   );
   const leftOut = [...empty.map(({ path }) => path), ...NOT_ON_COPIES];
   const described = empty.map(({ path, type }) => `${path} (${type})`);
@@ -144,6 +147,7 @@ async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Fa
   return judgeLiveServer(ctx, before, comparable, {
     volatile: [...ctx.input.volatile, TOKENS],
     inUse: ctx.input.strict !== true,
+    readsListed,
     stillIntact:
       "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume. What the migration has paused stays paused until this step passes",
   });

@@ -23,6 +23,7 @@ import type { MigrationState } from "../../run/state/migrationState.ts";
 import { readState } from "../../run/state/readState.ts";
 import { FENCE } from "../../jobs/stepJobs.ts";
 import { OLD_STORE_DAMAGED, OLD_STORE_DAMAGED_CAUSE } from "../../jobs/pebbleDbRefusals.ts";
+import type { ComparisonFields } from "../../run/stepInput.ts";
 
 declare module "../../cluster/stepFacts.ts" {
   interface StepRegistry {
@@ -47,7 +48,7 @@ declare module "../../cluster/stepFacts.ts" {
   }
 }
 
-const READS = ["volatile", "accepted", "namesFile", "trial", "rollbackMode"] as const;
+const READS = ["volatile", "accepted", "strict", "namesFile", "trial", "rollbackMode"] as const;
 
 export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-swap">> = {
   id: "rollback-swap",
@@ -130,7 +131,7 @@ async function swapDiscardingWrites(
  * is restarted on Raft, so that the outage does not last until somebody has found the cause.
  */
 async function swapKeepingWrites(
-  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  ctx: StepContext<ComparisonFields | "trial">,
   job: NodeJob,
 ): Promise<Facts<"rollback-swap">> {
   try {

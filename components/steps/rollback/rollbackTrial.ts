@@ -2,11 +2,13 @@
 // Before: Raft is available, or openbao-0 is the only node that has ever been a voter.
 // After: file storage can store the name of every entry. A copy of the Raft store was migrated to file
 // storage, and had the same content at its second start. That content is stored as the inventory "rollback",
-// and the volume has the mount tables for the real rollback.
+// and the volume has the mount tables for the real rollback. In a large store, the content is all names and settings, and a
+// sample of the secrets' values.
 import { withoutRotatingKeys } from "../../openbao/inventory/baseline.ts";
 import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies.ts";
 import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory.ts";
 import { saveInventory } from "../../openbao/inventory/inventoryStore.ts";
+import { MAX_SMALL_STORE } from "../../openbao/inventory/sample.ts";
 import { mountsOfCopy } from "../../openbao/passiveEngines.ts";
 import {
   verifiedByAct,
@@ -19,6 +21,7 @@ import {
 } from "../../run/step.ts";
 import { readServerState } from "../../server/serverState.ts";
 import { runRollbackTrial, type RollbackTrialOptions } from "../../server/rollbackTrialRun.ts";
+import { chooseSample } from "../backup/trialReading.ts";
 import { comparisonFacts, HOW_TO_ACCEPT } from "../comparisonVerdict.ts";
 import { writeNames } from "../namesFile.ts";
 import type { Membership } from "../replicas/votes.ts";
@@ -29,6 +32,7 @@ import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine.ts";
 import { expectedRollbackSeconds } from "../../run/expectedOutage.ts";
 import { amount } from "../../text/text.ts";
 import { pulumi as pulumiCommand } from "../../config/commands.ts";
+import type { ComparisonFields } from "../../run/stepInput.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
 
 declare module "../../cluster/stepFacts.ts" {
@@ -45,6 +49,8 @@ declare module "../../cluster/stepFacts.ts" {
         extractMs: number;
         /** True if no server was running, so that the copy had the data of no mount except the identity store. */
         withoutMounts: boolean;
+        /** True if the values of only a sample of the secrets were read. */
+        sampled: boolean;
       };
     };
   }
@@ -118,7 +124,7 @@ export async function assertReadyToKeepWrites(ctx: Context): Promise<void> {
  * from the copy.
  */
 export async function tryStoppedStore(
-  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  ctx: StepContext<ComparisonFields | "trial">,
   node: string | undefined,
 ): Promise<void> {
   const counted = (await resultOf(ctx, "rollback-trial")) ?? (await resultOf(ctx, "file-copy"));
@@ -135,16 +141,25 @@ async function membershipOrThrow(ctx: StepContext<"rollbackMode">): Promise<Memb
 
 /**
  * Tries the rollback on a copy of the data, and compares the copy's content on Raft with its content on file
- * storage. Both are read from the same isolated copy, so any difference is caused by the rollback.
+ * storage. Both are read from the same isolated copy, so any difference is caused by the rollback. Both servers get their
+ * entries from the same files, whose names are checked, so a sample of a large store shows that each mount loads.
  */
 async function tryAndCompare(
-  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  ctx: StepContext<ComparisonFields | "trial">,
   options: RollbackTrialOptions,
 ): Promise<Facts<"rollback-trial">> {
-  const { facts, onRaft, onFiles } = await runRollbackTrial(ctx, options);
+  const mayBeLarge = (options.size?.entries ?? Infinity) > MAX_SMALL_STORE;
+  const { facts, onRaft, onFiles, sampled } = await runRollbackTrial(ctx, {
+    ...options,
+    chooseSample: mayBeLarge ? (listing) => chooseSample(ctx, listing) : undefined,
+  });
   const allowed = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
   const comparison = compareInventory(onRaft, onFiles, allowed);
-  concludeComparison(ctx, comparisonFacts(comparison), { basis: ON_TRIAL_COPY });
+  const counts = {
+    ...comparisonFacts(comparison),
+    outsideSample: sampled ? "read-later" : undefined,
+  } as const;
+  concludeComparison(ctx, counts, { basis: ON_TRIAL_COPY });
   const wrong = damagedItems(onRaft, onFiles, allowed);
   if (wrong.length > 0) {
     writeNames(ctx, () => differenceNames(onRaft, onFiles, allowed));
@@ -155,5 +170,5 @@ async function tryAndCompare(
     );
   }
   await saveInventory(ctx, "rollback", withoutRotatingKeys(onRaft));
-  return { ...facts, equal: comparison.equal };
+  return { ...facts, equal: comparison.equal, sampled };
 }

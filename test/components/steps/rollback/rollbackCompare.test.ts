@@ -8,6 +8,7 @@ import { rollbackCompare } from "../../../../components/steps/rollback/rollbackC
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { notComparedSentence } from "../../../../components/run/comparisonLine.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 /**
@@ -126,6 +127,20 @@ describe("the comparison after a rollback that keeps the writes", () => {
     await saveInventory(storeOf(ctx.kube), "rollback", onCopy);
     ctx.content.more = { ...mounts, "GET identity/oidc/config": { issuer: "https://id.example.test" } };
     assert.equal((await rollbackCompare.act(ctx)).added, 0);
+  });
+
+  it("reads each secret outside the trial's sample, and fails if one cannot be read", async () => {
+    const ctx = await afterClientDelete();
+    const hmacKey = await inventoryKey(ctx.kube, "openbao");
+    const names = await takeInventory(new ModelOpenBao(ctx.content), "token", { hmacKey, namesOnly: true });
+    await saveInventory(storeOf(ctx.kube), "rollback", names);
+    await ctx.journal.append({ step: "rollback-trial", beat: "done", observed: { sampled: true } });
+    const facts = await rollbackCompare.act(ctx);
+    assert.match(notComparedSentence(facts)!, /3 items that were only checked to be readable/);
+    for (const path of ["old/app/db", "secret/data/app/api"]) {
+      ctx.content.unreadable = [path];
+      await assert.rejects(rollbackCompare.act(ctx), /item: unreadable.*Raft's files are kept/);
+    }
   });
 
   it("fails if mounts are missing", async () => {
