@@ -3,6 +3,7 @@ import { cpus, loadavg } from "node:os";
 import { join } from "node:path";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient.ts";
 import { readJournal, isEntryOf } from "../../components/cluster/journal.ts";
+import type { Stage } from "../../components/config/configSchema.ts";
 import { statefulSetsPath } from "../../components/cluster/paths.ts";
 import { statefulSetView } from "../../components/cluster/readWorkload.ts";
 import { expectedOutageSeconds, measuredStore } from "../../components/run/expectedOutage.ts";
@@ -15,7 +16,7 @@ import { readLoadLog, startLoad, type RunningLoad } from "../load/clientLoad.ts"
 import { longestOutage, type LoadLog } from "../load/loadLog.ts";
 import { failureReason } from "../pulumi/errorLines.ts";
 import { runStages } from "../pulumi/runStages.ts";
-import { PulumiStack } from "../pulumi/pulumiStack.ts";
+import { PulumiStack, type PulumiRun } from "../pulumi/pulumiStack.ts";
 import { installSource, removeSource } from "../source/install.ts";
 import { unsealOnce } from "../source/sealValues.ts";
 import { SOURCE_NAMESPACE } from "../objects/namespaces.ts";
@@ -29,6 +30,7 @@ import {
   describeCopyRate,
   type BenchRow,
   type Measured,
+  type MeasuredRollback,
 } from "./benchTable.ts";
 import { parseBenchOptions, USAGE, type BenchOptions } from "./benchOptions.ts";
 import { migrateByHand, readServerConfig } from "./handMove.ts";
@@ -74,17 +76,18 @@ async function benchOutage(options: BenchOptions): Promise<void> {
   } finally {
     await controller.stop();
   }
-  for (const who of ["hand", "program"] as const) log(describeCopyRate(rows, who));
+  if (options.method === "migrate")
+    for (const who of ["hand", "program"] as const) log(describeCopyRate(rows, who));
   const timing = `program with performance_multiplier ${options.config.performanceMultiplier}`;
   log(
     `${cpus().length} cores, load average ${loadavg()[0]?.toFixed(1)}; ${timing}; ${amount(options.runs, "run")} for each size`,
   );
 }
 
-async function benchWholeMigration({ runs, beside, roundTripMs }: BenchOptions): Promise<void> {
+async function benchWholeMigration({ runs, beside, rehearsalFlags }: BenchOptions): Promise<void> {
   const rehearse = async (checkout: string) => {
     log(`running the default rehearsal of ${checkout}`);
-    const run = await rehearseIn(checkout, roundTripMs);
+    const run = await rehearseIn(checkout, rehearsalFlags);
     log(`its migration took ${totalSeconds(run).toFixed(0)} s`);
     return run;
   };
@@ -96,16 +99,20 @@ async function benchWholeMigration({ runs, beside, roundTripMs }: BenchOptions):
 }
 
 async function measure(kube: KubeClient, keys: number, options: BenchOptions): Promise<BenchRow> {
-  const { runs, sameStore, beside } = options;
+  const { runs, sameStore, beside, method } = options;
   const runDir = cacheDir("runs", `bench-${new Date().toISOString().replace(/[:.]/g, "-")}`);
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
   await reinstallSource(kube, keys, options);
-  const hand = await measureManualMigration(kube, runDir);
-  log(`${keys} keys by hand: outage ${(hand.outageMs / 1000).toFixed(1)} s, copy ${hand.copySeconds} s`);
+  const hand = method === "migrate" ? await measureManualMigration(kube, runDir) : undefined;
+  if (hand !== undefined)
+    log(`${keys} keys by hand: outage ${(hand.outageMs / 1000).toFixed(1)} s, copy ${hand.copySeconds} s`);
   const program = [];
   const other = [];
   const oldConfig = await readServerConfig(kube);
+  // The outage can only be repeated while there is a single node.
+  const lastStage = sameStore || beside !== undefined ? "cutover" : "verify";
   let stack: PulumiStack | undefined;
+  let stagesSeconds = NaN;
   for (let run = 1; run <= runs; run++) {
     const folder = join(runDir, String(run));
     let migrate: () => Promise<unknown>;
@@ -113,10 +120,13 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
     else {
       if (run > 1) await reinstallSource(kube, keys, options);
       const fresh = (stack = await newStack(folder, options));
-      migrate = () => runStages(fresh, kube, { kill: false, method: "migrate", until: "cutover" }, log);
+      migrate = async () => {
+        const stages = await runStages(fresh, kube, { kill: false, method, until: lastStage }, log);
+        stagesSeconds = totalSeconds({ stages });
+      };
     }
     const one = await measureProgram(kube, folder, migrate);
-    log(`${keys} keys by program: outage ${(one.outageMs / 1000).toFixed(1)} s, copy ${one.copySeconds} s`);
+    log(`${keys} keys by program: outage ${(one.outageMs / 1000).toFixed(1)} s`);
     program.push(one);
     if (beside === undefined) continue;
     const otherResult = await measureProgram(
@@ -127,9 +137,10 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
     log(`${keys} keys by the other version: outage ${(otherResult.outageMs / 1000).toFixed(1)} s`);
     other.push(otherResult);
   }
-  const estimateSeconds = await readEstimate(kube);
-  const rollbackMs = await measureRollback(kube, join(runDir, "back"), stack!);
-  const row = { keys, entries: program[0]!.entries, hand, program, other, rollbackMs, estimateSeconds };
+  const estimateSeconds = method === "migrate" ? await readEstimate(kube) : NaN;
+  const rollback = await measureRollback(kube, join(runDir, "back"), stack!, lastStage);
+  const { entries } = program[0]!;
+  const row = { keys, entries, hand, program, other, rollback, estimateSeconds, stagesSeconds };
   writeFileSync(join(runDir, "bench.json"), JSON.stringify(row), { mode: 0o600 });
   return row;
 }
@@ -145,26 +156,30 @@ async function readEstimate(kube: KubeClient): Promise<number> {
   return expectedOutageSeconds(store, { hook: hookDelay, cpuLimit });
 }
 
-/**
- * Rolls the last migration back in rollback mode keep-writes.
- * @returns the outage of that rollback, in milliseconds
- */
-async function measureRollback(kube: KubeClient, runDir: string, stack: PulumiStack): Promise<number> {
+/** Rolls the last migration back from that stage, and keeps every write. */
+async function measureRollback(
+  kube: KubeClient,
+  runDir: string,
+  stack: PulumiStack,
+  stage: Stage,
+): Promise<MeasuredRollback> {
   const load = await startLoad(runDir, { kube, ...LOAD_OPTIONS });
+  const startedMs = Date.now();
   let loadLog: LoadLog;
+  let run: PulumiRun;
   try {
-    await stack.select("cutover", { rollback: "keep-writes" });
-    const { code, output } = await stack.up();
-    if (code !== 0) throw new Error(`the rollback ended with exit code ${code}: ${failureReason(output)}`);
+    await stack.select(stage, { rollback: true });
+    run = await stack.up();
+    if (run.code !== 0)
+      throw new Error(`the rollback ended with exit code ${run.code}: ${failureReason(run.output)}`);
     await waitForWrite(load);
   } finally {
     loadLog = await load.stop();
   }
-  const outage = longestOutage(loadLog);
-  log(
-    `the outage of the rollback by step: ${describeOutageBySteps(await readJournal(kube, SOURCE_NAMESPACE), outage)}`,
-  );
-  return outage.lengthMs;
+  const [outage, journal] = [longestOutage(loadLog), await readJournal(kube, SOURCE_NAMESPACE)];
+  log(`the rollback by step: ${describeLongSteps(journal, startedMs)}`);
+  log(`the outage of the rollback by step: ${describeOutageBySteps(journal, outage)}`);
+  return { seconds: run.seconds, outageMs: outage.lengthMs };
 }
 
 async function reinstallSource(
@@ -178,6 +193,7 @@ async function reinstallSource(
     log,
     kube,
     storage,
+    ...(storage === "raft" && { mode: "standalone" }),
     openbao: openbao.version,
     forReleased: beside !== undefined,
     values: {
@@ -200,6 +216,7 @@ async function newStack(runDir: string, options: BenchOptions): Promise<PulumiSt
   const config = {
     ...options.config,
     ...waiveTransitCache(options),
+    ...(options.method === "none" && { carry: "none", snapshot: { file: join(runDir, "source.snap") } }),
     inventory: { volatile: ["secret/load/"] },
   };
   return new PulumiStack({ runDir, kubeconfig, config, log });

@@ -8,25 +8,25 @@ import {
 } from "../../components/config/raftClusterConfig.ts";
 import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild.ts";
 import { OPENBAO_VERSION, PEBBLEDB_VERSION } from "../objects/names.ts";
-import { type SourceStorageKind, REHEARSED_METHODS } from "../options/rehearsedMethod.ts";
+import { SOURCE_STORAGES, type SourceStorageKind } from "../options/rehearsedMethod.ts";
 import { roundTripProblem } from "../options/roundTrip.ts";
 
 export const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
-  [--storage file|pebbledb] [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]
-Measures the cutover on the throw-away cluster, once for each number of KV keys in --sizes. It reports the outage that a
-client sees and the copy rate, both for this program and for a manual migration (scale to 0, bao operator migrate, start,
-unseal, with OpenBao's default Raft timing). Then it measures the outage of a rollback that keeps every write.
+  [--storage file|pebbledb|raft] [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]
+Migrates a server on the throw-away cluster, once for each number of KV keys in --sizes. It reports the outage that a client
+sees and the copy rate, both for this program and for a manual migration (scale to 0, bao operator migrate, start, unseal,
+with OpenBao's default Raft timing), and the time of the stages up to verify. Then it times a rollback that keeps every write.
 Finally it runs the default rehearsal, and reports how long its migration takes from the first preview to the end of land.
---only measures only the outage, or only the whole migration. --sizes, --same-store, --storage, --openbao, --cpu-limit and
-  --performance-multiplier apply only to the outage.
+--only measures only the former, or only the whole migration. --sizes, --same-store, --cpu-limit and
+  --performance-multiplier apply only to the former.
 --runs (1 to 100, default 1) repeats the program's migration, each time on a new store, and reports the median.
---same-store runs one complete migration, and then repeats only the steps from the stop to the unseal on the same store.
+--same-store runs one migration up to stage cutover, and then repeats only the steps from the stop to the unseal on the same store.
 --beside repeats those steps after each run with another checkout of the program, whose packages must be installed.
   It also runs the default rehearsal of that checkout once.
 --round-trip (0 to 1000, default 0) adds that many milliseconds between the program and the API server, as for a remote
   operator. The client and the manual migration are not delayed. To rehearse, --beside needs a version with this option.
 --cpu-limit (100 to 9999, default none) limits the CPU of the server and of the program's Jobs.
---storage is the storage of the source (default file).
+--storage is the storage of the source (default file). A Raft node has no copy, so it takes neither --same-store nor --beside.
 --openbao is the version or the binary of another OpenBao.
 --performance-multiplier sets the config key performanceMultiplier (1 to 10, default 1; OpenBao's default is 5).`;
 
@@ -45,7 +45,10 @@ export interface BenchOptions {
   /** The round trip time that is added between the program and the API server, in milliseconds. */
   readonly roundTripMs: number;
   readonly storage: SourceStorageKind;
+  readonly method: "migrate" | "none";
   readonly openbao: OpenBaoBuild;
+  /** The options of the rehearsal that times the whole migration. */
+  readonly rehearsalFlags: readonly string[];
   /** Config values for the program's Pulumi stack. */
   readonly config: { readonly performanceMultiplier: number; readonly jobResources?: object };
 }
@@ -82,10 +85,12 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
   const parts = PARTS.filter((part) => part === (values.only ?? part));
   if (parts.length === 0)
     throw new Error(`--only ${JSON.stringify(values.only)}: expected outage or migration\n${USAGE}`);
-  const storage = REHEARSED_METHODS.migrate.storages.find((one) => one === values.storage);
+  const storage = SOURCE_STORAGES.find((one) => one === values.storage);
   if (storage === undefined)
-    throw new Error(`--storage ${JSON.stringify(values.storage)}: expected file or pebbledb\n${USAGE}`);
-  const openbao = values.openbao ?? (storage === "pebbledb" ? PEBBLEDB_VERSION : OPENBAO_VERSION);
+    throw new Error(`--storage ${JSON.stringify(values.storage)}: expected file, pebbledb or raft\n${USAGE}`);
+  if (storage === "raft" && (values["same-store"] || values.beside !== undefined))
+    throw new Error(`--storage raft has no copy that --same-store or --beside could repeat\n${USAGE}`);
+  const openbao = values.openbao ?? (storage === "file" ? OPENBAO_VERSION : PEBBLEDB_VERSION);
   const distance = roundTripProblem(values["round-trip"]);
   if (distance !== undefined) throw new Error(`${distance}\n${USAGE}`);
   const cpu = values["cpu-limit"];
@@ -104,6 +109,11 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
       sameStore: values["same-store"],
       beside: values.beside === undefined ? undefined : resolveCheckout(values.beside),
       storage,
+      method: storage === "raft" ? "none" : "migrate",
+      rehearsalFlags: [
+        ...(storage === "raft" ? ["--carry", "none"] : ["--storage", storage]),
+        ...["--openbao", openbao, "--round-trip", values["round-trip"], "--failures", "none"],
+      ],
       openbao: findOpenBao("--openbao", openbao, false),
       config: { performanceMultiplier: multiplier.data, ...(jobResources && { jobResources }) },
     };

@@ -2,19 +2,20 @@ import type { JournalEntry } from "../../components/cluster/journal.ts";
 import type { Outage } from "../load/loadLog.ts";
 import { recordsOf } from "../../components/cluster/stepRecords.ts";
 
-/** The measurements for one store size. */
+/** The measurements for one store size. A Raft node has no copy, so its numbers for that are NaN. */
 export interface BenchRow {
   /** Number of KV secrets that `--sizes` requested. */
   readonly keys: number;
   /** Number of storage entries that the migration copied. */
   readonly entries: number;
-  readonly hand: Measured;
+  readonly hand: Measured | undefined;
   /** One measurement for each run of the program. */
   readonly program: readonly Measured[];
   /** The measurements of the other version of the program (`--beside`). @default none */
   readonly other?: readonly Measured[];
-  /** Outage of a rollback that keeps all writes made on Raft (rollback mode keep-writes), in milliseconds. */
-  readonly rollbackMs: number;
+  /** The time of the previews and updates of the last migration. */
+  readonly stagesSeconds: number;
+  readonly rollback: MeasuredRollback;
   /** The program's own estimate of the outage. */
   readonly estimateSeconds: number;
 }
@@ -26,15 +27,21 @@ export interface Measured {
   readonly copySeconds: number;
 }
 
-/** The project's goal for the copy rate. */
-const GOAL_ENTRIES_PER_SECOND = 3_000;
+/** A rollback that keeps all writes made on Raft. */
+export interface MeasuredRollback {
+  /** The time of its whole update. */
+  readonly seconds: number;
+  readonly outageMs: number;
+}
+
+const NOT_MEASURED: Measured = { outageMs: NaN, copySeconds: NaN };
 
 /**
  * Returns the project's goal for the outage with this many keys, as a fraction of the outage of a manual
  * migration.
  */
 export function outageGoal(keys: number): number {
-  return keys < 100_000 ? 0.22 : 0.3;
+  return keys < 100_000 ? 0.15 : 0.2;
 }
 
 /**
@@ -51,28 +58,31 @@ function medianRun(runs: readonly Measured[]): Measured {
  * range.
  */
 export function benchTable(rows: readonly BenchRow[]): string {
-  const lines = rows.map((row) => {
-    const program = medianRun(row.program);
-    return [
-      row.keys,
-      row.entries,
-      seconds(row.hand.outageMs),
-      formatRate(row, row.hand),
-      formatOutages(row.program),
-      row.estimateSeconds,
-      formatRate(row, program),
-      (program.outageMs / row.hand.outageMs).toFixed(2),
-      outageGoal(row.keys),
-      GOAL_ENTRIES_PER_SECOND,
-      seconds(row.rollbackMs),
-      (row.other ?? []).length === 0 ? "not run" : formatOutages(row.other ?? []),
-    ].join(" | ");
-  });
-  return [
-    "| KV keys | entries | by hand: outage s | by hand: entries/s | program: outage s | outage predicted by the gate | program: entries/s | program to hand | goal: program to hand | goal: entries/s | rollback: outage s | other version: outage s |",
-    "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |",
-    ...lines.map((line) => `| ${line} |`),
-  ].join("\n");
+  const table = rows.map(cellsOf);
+  const header = Object.keys(table[0] ?? {});
+  return [header, header.map(() => "---"), ...table.map((cells) => Object.values(cells))]
+    .map((cells) => `| ${cells.join(" | ").replaceAll("NaN", "-")} |`)
+    .join("\n");
+}
+
+/** Returns the cells of a row by their headings. */
+function cellsOf(row: BenchRow): Record<string, string | number> {
+  const [program, hand] = [medianRun(row.program), row.hand ?? NOT_MEASURED];
+  return {
+    "KV keys": row.keys,
+    entries: row.entries,
+    "by hand: outage s": seconds(hand.outageMs),
+    "by hand: entries/s": formatRate(row, hand),
+    "program: outage s": formatOutages(row.program),
+    "outage predicted by the gate": row.estimateSeconds,
+    "program: entries/s": formatRate(row, program),
+    "program to hand": (program.outageMs / hand.outageMs).toFixed(2),
+    "goal: program to hand": outageGoal(row.keys),
+    "stages s": row.stagesSeconds.toFixed(0),
+    "rollback s": row.rollback.seconds.toFixed(0),
+    "rollback: outage s": seconds(row.rollback.outageMs),
+    "other version: outage s": row.other?.length ? formatOutages(row.other) : "not run",
+  };
 }
 
 /**
@@ -83,7 +93,8 @@ export function benchTable(rows: readonly BenchRow[]): string {
 export function describeCopyRate(rows: readonly BenchRow[], who: "hand" | "program"): string {
   const bySize = [...rows].sort((a, b) => a.entries - b.entries);
   const [least, most] = [bySize[0], bySize.at(-1)];
-  const copySeconds = (row: BenchRow) => (who === "hand" ? row.hand : medianRun(row.program)).copySeconds;
+  const copySeconds = (row: BenchRow) =>
+    (who === "hand" ? (row.hand ?? NOT_MEASURED) : medianRun(row.program)).copySeconds;
   const extraSeconds = least === undefined || most === undefined ? 0 : copySeconds(most) - copySeconds(least);
   if (least === undefined || most === undefined || extraSeconds < 1)
     return `copy (${who}): its start-up time and its rate cannot be told apart; measure both a small size and a larger one`;

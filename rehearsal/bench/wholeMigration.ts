@@ -21,9 +21,7 @@ export interface TimedMigration {
  * Runs the default rehearsal of `checkout` on the throw-away cluster.
  * @throws Error if the rehearsal fails
  */
-export async function rehearseIn(checkout: string, roundTripMs = 0): Promise<TimedMigration> {
-  // Version 1.0.0 does not have this option.
-  const flags = roundTripMs === 0 ? [] : ["--round-trip", String(roundTripMs)];
+export async function rehearseIn(checkout: string, flags: readonly string[]): Promise<TimedMigration> {
   const child = spawn(process.execPath, ["rehearsal/rehearse.ts", ...flags], {
     cwd: checkout,
     stdio: ["ignore", "pipe", "pipe"],
@@ -42,7 +40,7 @@ export async function rehearseIn(checkout: string, roundTripMs = 0): Promise<Tim
 }
 
 /** Returns the time of all previews and updates. The rehearsal's own checks between the stages do not count. */
-export function totalSeconds({ stages }: TimedMigration): number {
+export function totalSeconds({ stages }: Pick<TimedMigration, "stages">): number {
   return stages.reduce((sum, { previewSeconds, upSeconds }) => sum + previewSeconds + upSeconds, 0);
 }
 
