@@ -15,7 +15,7 @@ import { manual } from "./journeys/manual.ts";
 import { copiedPlugin } from "./journeys/plugin.ts";
 import { stagingThenProduction } from "./journeys/stagingThenProduction.ts";
 import { typicalInstallation } from "./journeys/typical.ts";
-import { upgrade } from "./journeys/upgrade.ts";
+import { upgrade, upgradeInRollback } from "./journeys/upgrade.ts";
 
 interface Row extends Timed {
   readonly name: string;
@@ -341,6 +341,14 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "release b08b00b7 has passed stage cutover",
     until: "land",
     tests: (until) => upgrade("b08b00b7", "cutover", until),
+    downloads: true,
+  },
+  {
+    name: "upgrade-1.5.0-rollback",
+    from: "--all",
+    setUp: "release b08b00b7 has died in a rollback that it began with rollback: true",
+    until: "land",
+    tests: (until) => upgradeInRollback("b08b00b7", until),
     downloads: true,
   },
   {
