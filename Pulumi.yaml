@@ -1,5 +1,5 @@
 name: openbao-migration
-description: Migrates OpenBao on Kubernetes from one node on file storage to three nodes on Raft
+description: Migrates OpenBao on Kubernetes from one server to three nodes on Raft
 runtime:
   name: nodejs
   options:

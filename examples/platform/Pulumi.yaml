@@ -1,5 +1,5 @@
 name: openbao-migration
-description: Migrates the platform's OpenBao from file storage to Raft
+description: Migrates the platform's OpenBao to three Raft nodes
 runtime:
   name: nodejs
   options:
