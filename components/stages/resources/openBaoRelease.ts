@@ -38,7 +38,7 @@ export class OpenBaoRelease extends pulumi.ComponentResource {
         layer: "raft",
         values: raftLayer(args.raftConfig, delivery, args.setNodeId),
       },
-      // Removing these values would return the server to the old, outdated file storage. Only a rollback may
+      // Removing these values would return the server to the old, outdated store. Only a rollback may
       // do that.
       {
         parent: this,

@@ -4,7 +4,7 @@
 // store.
 // After: a copy of the store was migrated to Raft. A server with the same image and config was unsealed twice
 // on that copy, could open the storage entries whose names could change, and showed the same content as the same copy on
-// file storage. In a large store, that covers a sample of the secrets' values. Key holders only have to unseal that
+// the old storage. In a large store, that covers a sample of the secrets' values. Key holders only have to unseal that
 // control if the migrated copy differs from the live server. The test pod had only the files of a new server, and could
 // load the plugins and open the audit logs (leadProof.ts). The inventory has digests of the secrets that were read
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the

@@ -1,9 +1,9 @@
 // Step rollback-flux resumes the objects that this program has paused, if step rollback-resume had to leave
 // them paused.
 // Before: the rollback has ended. The paused objects are either resumed, or wait until Git selects the
-// standalone server again.
+// single server again.
 // After: all paused objects are resumed, and this program is no field manager of them. Until Git selects the
-// standalone server, this step refuses and explains why, and each `pulumi up` checks again.
+// single server, this step refuses and explains why, and each `pulumi up` checks again.
 import { checkGitIsStandalone } from "../land/gitProof.ts";
 import { writersOf, isPaused } from "../../release/pause/pauseRecord.ts";
 import { resumeWithoutRestart } from "../land/resuming.ts";

@@ -1,8 +1,8 @@
 // Step rollback-trial tries the rollback mode keep-writes on an isolated copy before the servers are stopped.
 // Before: Raft is available, or openbao-0 is the only node that has ever been a voter.
-// After: file storage can store the name of every entry. A copy of the Raft store was migrated to file
+// After: the name of every entry can be a file name. A copy of the Raft store was migrated to the old
 // storage, and had the same content at its second start. That content is stored as the inventory "rollback",
-// and the volume has the mount tables for the real rollback. In a large store, the content is all names and settings, and a
+// and for file storage the volume has the mount tables for the real rollback. In a large store, the content is all names and settings, and a
 // sample of the secrets' values.
 import { withoutRotatingKeys } from "../../openbao/inventory/baseline.ts";
 import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies.ts";
@@ -94,7 +94,7 @@ export const rollbackTrial: Step<"rollback-trial", typeof READS, Facts<"rollback
  * Makes the last checks before step rollback-stop stops the servers in the mode keep-writes. A trial of the
  * rollback (on a copy of the data) from an earlier run may be days old, so it is repeated. The names of
  * Raft's entries are checked again, because during the trial a client may have written an entry whose name
- * file storage cannot store.
+ * cannot be a file name.
  * @throws Refused while OpenBao is still available on Raft
  */
 export async function assertReadyToKeepWrites(ctx: Context): Promise<void> {
@@ -140,7 +140,7 @@ async function membershipOrThrow(ctx: StepContext<"rollbackMode">): Promise<Memb
 }
 
 /**
- * Tries the rollback on a copy of the data, and compares the copy's content on Raft with its content on file
+ * Tries the rollback on a copy of the data, and compares the copy's content on Raft with its content on the old
  * storage. Both are read from the same isolated copy, so any difference is caused by the rollback. Both servers get their
  * entries from the same files, whose names are checked, so a sample of a large store shows that each mount loads.
  */
