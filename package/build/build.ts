@@ -34,17 +34,37 @@ const OPTIONS = {
 /** This module is built as a library, because it only selects exports of the Kubernetes client. */
 const KUBERNETES_EXPORTS = "./components/cluster/kubernetesExports.ts";
 
+/** Loads undici at its first use. Only the generated API needs it, which the rehearsal uses and the program does not. */
+const LAZY_UNDICI = `for (const name of ["Agent", "ProxyAgent", "fetch"])
+  Object.defineProperty(exports, name, { enumerable: true, get: () => require("undici")[name] });`;
+
+/**
+ * Replaces imports of the Kubernetes client's files, by the importing file and the imported path. Every step and every
+ * command loads these files, and would otherwise load the generated API and undici with them.
+ */
+const REPLACED_IMPORTS: Readonly<Record<string, string>> = {
+  // PortForward needs these to find the pods of a Service or Deployment. The program forwards only to pods that it names.
+  "portforward.js ./gen/index.js": "export let AppsV1Api, CoreV1Api;",
+  "config.js undici": LAZY_UNDICI,
+  "isomorphic-fetch.js undici": LAZY_UNDICI,
+};
+
 /** Lets esbuild leave out the files of the Kubernetes client whose exports are not used. */
 const dropUnusedClientFiles: Plugin = {
   name: "drop unused files of the Kubernetes client",
   setup(plugin) {
-    // PortForward imports the generated API, which is 4 MB, to find the pods of a Service or Deployment. The program
-    // forwards only to pods that it names.
-    plugin.onResolve({ filter: /^\.\/gen\/index\.js$/ }, ({ importer }) =>
-      basename(importer) === "portforward.js" ? { path: "generated API", namespace: "left-out" } : undefined,
+    plugin.onResolve(
+      { filter: /^(\.\/gen\/index\.js|undici)$/, namespace: "file" },
+      ({ importer, path, resolveDir }) => {
+        const name = `${basename(importer)} ${path}`;
+        return name in REPLACED_IMPORTS
+          ? { path: name, namespace: "replaced", pluginData: resolveDir }
+          : undefined;
+      },
     );
-    plugin.onLoad({ filter: /^/, namespace: "left-out" }, () => ({
-      contents: "export let AppsV1Api, CoreV1Api;",
+    plugin.onLoad({ filter: /^/, namespace: "replaced" }, ({ path, pluginData }) => ({
+      contents: REPLACED_IMPORTS[path]!,
+      resolveDir: pluginData as string,
     }));
     plugin.onResolve({ filter: /^\..*\.js$/ }, ({ path, resolveDir }) =>
       resolveDir.includes(join("@kubernetes", "client-node", "dist"))
@@ -121,10 +141,12 @@ async function buildLibrary(name: string): Promise<void> {
   // As in Node, an ES module's default import of this file is all of `module.exports`.
   const contents = `const library = require(${JSON.stringify(name)});
 module.exports = typeof library.default === "function" ? Object.assign(library.default, library) : library;`;
-  const stdin = { contents, resolveDir: PROJECT_ROOT };
+  // esbuild can leave out unused files only if no `require` leads to them.
+  const source =
+    name === KUBERNETES_EXPORTS ? { entryPoints: [name] } : { stdin: { contents, resolveDir: PROJECT_ROOT } };
   const { outputFiles } = await build({
     ...OPTIONS,
-    stdin,
+    ...source,
     outfile: libraryFile(name),
     plugins: [dropUnusedClientFiles],
   });

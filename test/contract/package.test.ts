@@ -117,6 +117,12 @@ describe("the npm package, installed outside its checkout,", () => {
     );
   });
 
+  it("leaves the generated API out of the Kubernetes client that every step loads", () => {
+    const client = builtFiles(user).get("libraries/kubernetesExports.cjs")!;
+    assert.match(client, /client-node\/dist\/config\.js$/m);
+    assert.equal(/client-node\/dist\/gen\/models\//.test(client), false);
+  });
+
   it("creates a project with init, whose preview prints the gate's report, and refuses a second init", () => {
     outside.must(user, "npx", NAME, "init");
     outside.previewStops(user);
