@@ -54,6 +54,8 @@ export interface VerdictOptions extends Omit<CompareOptions, "accepted"> {
   readonly stillIntact: string;
   /** True if the earlier inventory has the values of only a sample of the secrets. @default false */
   readonly isSampled?: boolean;
+  /** True if the secrets outside that sample have just been shown to be readable. @default false */
+  readonly hasReadAll?: boolean;
   /** Makes a strict comparison refuse the changes that only an administrator can make, too. @default false */
   readonly refusesChanges?: boolean;
   /** Further warnings to show and to record. @default none */
@@ -68,7 +70,7 @@ export function judgeLiveServer(
   ctx: StepContext<"accepted" | "namesFile">,
   before: Inventory,
   after: Inventory,
-  { stillIntact, isSampled, refusesChanges, warnings: further = [], ...allowed }: VerdictOptions,
+  { stillIntact, isSampled, hasReadAll, refusesChanges, warnings: further = [], ...allowed }: VerdictOptions,
 ): ComparisonFacts {
   const options = { ...allowed, accepted: ctx.input.accepted };
   const comparison = compareInventory(before, after, options);
@@ -79,7 +81,7 @@ export function judgeLiveServer(
   const facts: ComparisonFacts = {
     ...comparisonFacts(comparison),
     ...(isSampled === true && { sampled: true }),
-    ...(options.readsListed === true && { outsideSample: "read" }),
+    ...(hasReadAll === true && { outsideSample: "read" }),
   };
   concludeComparison(ctx, facts, {
     judge() {

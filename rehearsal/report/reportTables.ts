@@ -22,7 +22,7 @@ const COMPARISON_LABELS: Readonly<Record<keyof Comparison, string>> = {
   entriesNotCompared: "Items that could not be read",
   byNameOnly: "Items only checked to exist",
   sampled: "Only a sample of the values was read",
-  outsideSample: "The values outside that sample",
+  outsideSample: "The secrets outside the sample of a rollback's trial",
   mountsNotCompared: "Mounts or paths not compared",
   typesNotCompared: "Types of those mounts",
   tokensBefore: "Tokens before",

@@ -44,11 +44,6 @@ export interface CompareOptions {
    * ordinary activity does not explain the difference. @default false
    */
   readonly inUse?: boolean;
-  /**
-   * True if the later inventory has read the secrets that the earlier one only lists. One that cannot be read then counts as
-   * regressed. @default false
-   */
-  readonly readsListed?: boolean;
 }
 
 interface BeforeAfter {
@@ -223,7 +218,7 @@ function* findingsOf(before: Inventory, after: Inventory, options: CompareOption
   for (const entry of before.entries) {
     const match = later.get(entry.id);
     later.delete(entry.id);
-    const found = match === undefined ? judgeMissing(entry) : judgeEntry(entry, match, options);
+    const found = match === undefined ? judgeMissing(entry) : judgeEntry(entry, match, options.inUse);
     yield { entry, ...excuse(found, entry, options) };
   }
   for (const entry of later.values()) yield { entry, outcome: "added", why: "absent before" };

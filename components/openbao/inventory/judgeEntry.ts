@@ -16,22 +16,15 @@ const FAILED_PROBE: Judgement = {
  * Compares the two records of an entry that exists in both inventories. A change that no client can have
  * made, such as a lower version number, has the outcome "regressed".
  * @param inUse true if clients may have deleted a secret and created it again, which restarts its version numbers
- * @param readsListed true if an entry that was only listed before must be readable now
  */
-export function judgeEntry(
-  before: InventoryEntry,
-  after: InventoryEntry,
-  { inUse = false, readsListed = false }: { readonly inUse?: boolean; readonly readsListed?: boolean } = {},
-): Judgement {
+export function judgeEntry(before: InventoryEntry, after: InventoryEntry, inUse = false): Judgement {
   const mayBeRecreated =
     inUse && before.kind === "kv2" && (before.created === undefined || before.created !== after.created);
+  if (before.digests.length === 0) return judgeWithoutDigests(before, after, mayBeRecreated);
+  if (after.digests.length === 0) return { outcome: "notCompared", why: "only its name was read after" };
+  if (failsProbe(before, after)) return FAILED_PROBE;
   const [old, now] = [digestsByLabel(before.digests), digestsByLabel(after.digests)];
   const unreadable = [...now].filter(([, digest]) => digest === "u").map(([label]) => label);
-  if (old.size === 0 && readsListed && unreadable.length > 0)
-    return { outcome: "regressed", why: "unreadable, and it is not known whether it was readable before" };
-  if (old.size === 0) return judgeWithoutDigests(before, after, mayBeRecreated);
-  if (now.size === 0) return { outcome: "notCompared", why: "only its name was read after" };
-  if (failsProbe(before, after)) return FAILED_PROBE;
   if (unreadable.some((label) => old.get(label) !== "u")) {
     return { outcome: "regressed", why: "readable before, unreadable after" };
   }

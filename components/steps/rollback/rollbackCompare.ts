@@ -27,6 +27,7 @@ import { concludeComparison } from "../../run/comparisonLine.ts";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step.ts";
 import { amount } from "../../text/text.ts";
 import { orWaitForToken } from "../waitForToken.ts";
+import { readEverySecret } from "./readEverySecret.ts";
 import type { ComparisonFields } from "../../run/stepInput.ts";
 import { resultOf, readState } from "../../run/state/readState.ts";
 
@@ -127,12 +128,11 @@ function countLeftBehind(
 
 async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Facts<"rollback-compare">> {
   const before = await loadIfComplete(ctx, "rollback");
+  const hasReadAll = await readEverySecret(ctx, before);
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
   const pod = `${ctx.input.release}-0`;
-  const { sampled, withoutMounts } = (await resultOf(ctx, "rollback-trial"))?.observed ?? {};
-  // The secrets outside the trial's sample are read now. OpenBao's encryption detects any changed byte, and any other name.
-  const readsListed = sampled === true;
-  const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: !readsListed });
+  const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
+  const { withoutMounts } = (await resultOf(ctx, "rollback-trial"))?.observed ?? {};
   // The inventory was read from an isolated copy. What such a copy lacks was not compared, and must not count as added.
   const empty = (await listMounts(ctx.bao(pod), await ctx.token())).filter(({ type, isQuiet }) =>
     withoutMounts === true ? !/^(ns_)?(identity|system|token|cubbyhole)$/.test(type) : !isQuiet,
@@ -147,7 +147,7 @@ async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Fa
   return judgeLiveServer(ctx, before, comparable, {
     volatile: [...ctx.input.volatile, TOKENS],
     inUse: ctx.input.strict !== true,
-    readsListed,
+    hasReadAll,
     stillIntact:
       "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume. What the migration has paused stays paused until this step passes",
   });

@@ -99,8 +99,8 @@ describe("the digests of a stored inventory", () => {
     const key = { ...entry, kind: "transit-key", probe: { ciphertext: "c", digest: "d" } } as const;
     assert.deepEqual(
       [
-        judgeEntry(secret, { ...secret, version: 1, digests: ["1:l:x"] }, { inUse: true }),
-        judgeEntry(secret, { ...secret, version: 1, created: "2027-01-02T00:00:00Z" }, { inUse: true }),
+        judgeEntry(secret, { ...secret, version: 1, digests: ["1:l:x"] }, true),
+        judgeEntry(secret, { ...secret, version: 1, created: "2027-01-02T00:00:00Z" }, true),
         judgeEntry(secret, { ...secret, version: 6 }),
         judgeEntry(key, { ...key, probe: { ciphertext: "c", digest: "u" } }),
       ].map(({ outcome }) => outcome),

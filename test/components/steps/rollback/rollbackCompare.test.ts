@@ -5,9 +5,10 @@ import { inventoryKey, saveInventory } from "../../../../components/openbao/inve
 import { runPhases } from "../../../../components/steps/runStep.ts";
 import type { AnyContext } from "../../../../components/run/step.ts";
 import { rollbackCompare } from "../../../../components/steps/rollback/rollbackCompare.ts";
-import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao.ts";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao.ts";
 import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
+import { remedyOf } from "../../../../components/config/remedy.ts";
 import { notComparedSentence } from "../../../../components/run/comparisonLine.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
@@ -15,7 +16,7 @@ import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
  * Returns a server that is back on file storage, with an inventory of Raft. The steps in `later` were done
  * after that inventory.
  */
-async function back(...later: string[]): Promise<AnyContext & { content: ModelContent }> {
+async function back(...later: string[]): Promise<AnyContext & Pick<ModelOpenBao, "content" | "planted">> {
   const fixture = new StepFixture("rollback-compare");
   const { kube, context } = fixture;
   const model = new ModelOpenBao(modelContent());
@@ -29,6 +30,7 @@ async function back(...later: string[]): Promise<AnyContext & { content: ModelCo
   return {
     ...context,
     content: model.content,
+    planted: model.planted,
     bao: intercepted(context, ({ method, path, call }) => model.request(method, path, call)),
   };
 }
@@ -129,18 +131,56 @@ describe("the comparison after a rollback that keeps the writes", () => {
     assert.equal((await rollbackCompare.act(ctx)).added, 0);
   });
 
-  it("reads each secret outside the trial's sample, and fails if one cannot be read", async () => {
-    const ctx = await afterClientDelete();
-    const hmacKey = await inventoryKey(ctx.kube, "openbao");
-    const names = await takeInventory(new ModelOpenBao(ctx.content), "token", { hmacKey, namesOnly: true });
-    await saveInventory(storeOf(ctx.kube), "rollback", names);
-    await ctx.journal.append({ step: "rollback-trial", beat: "done", observed: { sampled: true } });
-    const facts = await rollbackCompare.act(ctx);
-    assert.match(notComparedSentence(facts)!, /3 items that were only checked to be readable/);
-    for (const path of ["old/app/db", "secret/data/app/api"]) {
-      ctx.content.unreadable = [path];
-      await assert.rejects(rollbackCompare.act(ctx), /item: unreadable.*Raft's files are kept/);
+  describe("after a trial that has read only a sample", () => {
+    async function afterSampledTrial(...laterTrials: object[]) {
+      const ctx = await afterClientDelete();
+      const hmacKey = await inventoryKey(ctx.kube, "openbao");
+      const names = await takeInventory(new ModelOpenBao(ctx.content), "token", { hmacKey, namesOnly: true });
+      await saveInventory(storeOf(ctx.kube), "rollback", names);
+      for (const observed of [{ sampled: true }, ...laterTrials])
+        await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
+      return ctx;
     }
+
+    /** Returns the context with the id that the remedy of this failure accepts. */
+    async function followRemedy(ctx: AnyContext, failure: RegExp): Promise<AnyContext> {
+      const error = await rollbackCompare.act(ctx).then(
+        () => assert.fail("the step has passed"),
+        (thrown: Error) => thrown,
+      );
+      assert.match(error.message, failure);
+      const [, id] = /accepted\[0\]\W+([0-9a-f]{8})/.exec(JSON.stringify(remedyOf(error)))!;
+      return { ...ctx, input: { ...ctx.input, accepted: [id!] } };
+    }
+
+    it("reads every secret, and says so", async () => {
+      const facts = await rollbackCompare.act(await afterSampledTrial());
+      assert.match(notComparedSentence(facts)!, /3 items that were only checked to be readable/);
+    });
+
+    for (const path of ["old/app/db", "secret/data/app/api"])
+      it(`stops if ${path} cannot be read, and passes once the user accepts that`, async () => {
+        const ctx = await afterSampledTrial();
+        ctx.content.unreadable = [path];
+        const facts = await rollbackCompare.act(await followRemedy(ctx, /cannot read 1 secret/));
+        assert.match(notComparedSentence(facts)!, /3 items that were only checked to exist/);
+      });
+
+    it("also does so if the trial was repeated on the stopped store, without any secrets", async () => {
+      const ctx = await afterSampledTrial({ sampled: false, withoutMounts: true });
+      ctx.content.unreadable = ["old/app/db"];
+      await assert.rejects(rollbackCompare.act(ctx), /cannot read 1 secret/);
+    });
+
+    it("is no dead end if so many reads fail that the reading gives up", async () => {
+      const ctx = await afterSampledTrial();
+      for (let n = 0; n < 120; n++) {
+        ctx.content.kv1[`damaged-${n}`] = {};
+        ctx.planted.set(`old/damaged-${n}`, 500);
+      }
+      const facts = await rollbackCompare.act(await followRemedy(ctx, /more than 100 reads failed/));
+      assert.equal(facts.lost, 0);
+    });
   });
 
   it("fails if mounts are missing", async () => {
