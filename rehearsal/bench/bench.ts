@@ -140,7 +140,7 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
   const estimateSeconds = method === "migrate" ? await readEstimate(kube) : NaN;
   const rollback = await measureRollback(kube, join(runDir, "back"), stack!, lastStage);
   const { entries } = program[0]!;
-  const row = { keys, entries, hand, program, other, rollback, estimateSeconds, stagesSeconds };
+  const row = { keys, entries, hand, program, other, rollback, estimateSeconds, lastStage, stagesSeconds };
   writeFileSync(join(runDir, "bench.json"), JSON.stringify(row), { mode: 0o600 });
   return row;
 }

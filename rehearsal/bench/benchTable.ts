@@ -13,6 +13,8 @@ export interface BenchRow {
   readonly program: readonly Measured[];
   /** The measurements of the other version of the program (`--beside`). @default none */
   readonly other?: readonly Measured[];
+  /** The stage at which the migration has ended, and from which it was rolled back. */
+  readonly lastStage: string;
   /** The time of the previews and updates of the last migration. */
   readonly stagesSeconds: number;
   readonly rollback: MeasuredRollback;
@@ -78,7 +80,7 @@ function cellsOf(row: BenchRow): Record<string, string | number> {
     "program: entries/s": formatRate(row, program),
     "program to hand": (program.outageMs / hand.outageMs).toFixed(2),
     "goal: program to hand": outageGoal(row.keys),
-    "stages s": row.stagesSeconds.toFixed(0),
+    [`stages up to ${row.lastStage} s`]: row.stagesSeconds.toFixed(0),
     "rollback s": row.rollback.seconds.toFixed(0),
     "rollback: outage s": seconds(row.rollback.outageMs),
     "other version: outage s": row.other?.length ? formatOutages(row.other) : "not run",

@@ -117,10 +117,11 @@ describe("the npm package, installed outside its checkout,", () => {
     );
   });
 
-  it("leaves the generated API out of the Kubernetes client that every step loads", () => {
+  it("does not load the generated API or undici with the Kubernetes client, which every step needs", () => {
     const client = builtFiles(user).get("libraries/kubernetesExports.cjs")!;
     assert.match(client, /client-node\/dist\/config\.js$/m);
     assert.equal(/client-node\/dist\/gen\/models\//.test(client), false);
+    assert.equal(/__toESM\(require_undici\(/.test(client), false, "undici is loaded before its first use");
   });
 
   it("creates a project with init, whose preview prints the gate's report, and refuses a second init", () => {
