@@ -18,7 +18,7 @@ import {
 import type { Inventory } from "../openbao/inventory/entries.ts";
 import { concludeComparison } from "../run/comparisonLine.ts";
 import { Refused, type StepContext } from "../run/step.ts";
-import { writeNames } from "./namesFile.ts";
+import { whereNamesAre, writeNames } from "./namesFile.ts";
 import { Digester } from "../openbao/inventory/digester.ts";
 import { readState } from "../run/state/readState.ts";
 
@@ -113,12 +113,7 @@ function assertExplained(
     `the running server differs from the inventory in a way that ordinary client activity does not explain: ${shown.map(([id, why]) => `${why} (id ${id})`).join("; ")}${rest}. This step has changed nothing, and ${stillIntact}`,
     "F23",
     [
-      ...(input.namesFile === undefined
-        ? [
-            "Names may be confidential, so they are not shown. To have the next run write them to a file:",
-            setConfig({ "inventory.namesFile": "differences.txt" }),
-          ]
-        : [`The names are in "${input.namesFile}".`]),
+      ...whereNamesAre(input),
       "If you know that somebody made these changes on purpose, accept them:",
       acceptIds(
         { input },

@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { setConfig, type Command } from "../config/commands.ts";
 import { replacePrivateFile } from "../local/privateFile.ts";
 import type { StepContext } from "../run/step.ts";
 
@@ -21,4 +22,13 @@ export function writeNames(ctx: StepContext<"namesFile">, namesOf: () => readonl
       `the names of the items that differ could not be written to "${file}" (${code}); name another path in openbao-migration:inventory.namesFile`,
     );
   }
+}
+
+/** Returns the part of a remedy that says where the names are, or how to get them. */
+export function whereNamesAre({ namesFile }: StepContext<"namesFile">["input"]): (string | Command)[] {
+  if (namesFile !== undefined) return [`The names are in "${namesFile}".`];
+  return [
+    "Names may be confidential, so they are not shown. To have the next run write them to a file:",
+    setConfig({ "inventory.namesFile": "differences.txt" }),
+  ];
 }

@@ -1,6 +1,5 @@
 // The trial of a rollback reads only a sample of a large store. This reads every secret from the real server after the
 // outage instead. OpenBao's encryption detects any changed byte and any other name, so a secret that can be read has arrived.
-import { setConfig } from "../../config/commands.ts";
 import { partsOf, remedyOf, withRemedy } from "../../config/remedy.ts";
 import type { Inventory } from "../../openbao/inventory/entries.ts";
 import { isSecret } from "../../openbao/inventory/inventory.ts";
@@ -12,7 +11,7 @@ import type { ComparisonFields } from "../../run/stepInput.ts";
 import { amount } from "../../text/text.ts";
 import { acceptIds } from "../comparisonVerdict.ts";
 import { takeInventoryFromPod } from "../inventorySteps.ts";
-import { writeNames } from "../namesFile.ts";
+import { whereNamesAre, writeNames } from "../namesFile.ts";
 
 /**
  * @param onRaft what the trial has read. A secret that was unreadable there already is no finding
@@ -46,12 +45,7 @@ export async function readEverySecret(
       "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume. What the migration has paused stays paused until this step passes",
     "F23",
     [
-      ...(input.namesFile === undefined
-        ? [
-            "Names may be confidential, so they are not shown. To have the next run write them to a file:",
-            setConfig({ "inventory.namesFile": "names.txt" }),
-          ]
-        : [`The names are in "${input.namesFile}".`]),
+      ...whereNamesAre(input),
       "Write those secrets again, and destroy their damaged versions.",
       ...skip,
     ],
