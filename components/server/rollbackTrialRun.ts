@@ -123,8 +123,7 @@ async function planCopy(
       "start-3.hcl": fileConfig,
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}`, COPY_OF: leader === undefined ? "volume" : "snapshot" },
-    // Double the size, because the Job's work folder contains two copies of the data.
-    memory: fitsMemory({ entries: 2 * Number(size?.entries), bytes: 2 * Number(size?.bytes) }),
+    memory: fitsMemory(size),
     node,
   });
   return { name: "rollback trial", job, ...pod };

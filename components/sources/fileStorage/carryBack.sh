@@ -17,6 +17,7 @@
 # (trialBack.sh).
 
 EXIT_TABLES_CHANGED=26
+EXIT_COPY_FAILED=30
 
 # shellcheck source=fromRaft.sh
 . /job/fromRaft.sh

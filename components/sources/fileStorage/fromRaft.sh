@@ -7,7 +7,6 @@
 #   file-tables/replaced  The SHA-256 and path of Raft's tables that those replace. It is written once files/ is on the disk.
 
 EXIT_NO_SPACE=24
-EXIT_COPY_FAILED=30
 EXIT_TABLES_NOT_READ=31
 
 FILE_TABLES=$KEEP/file-tables
@@ -27,9 +26,21 @@ require_room_for_store() {
   require_room "$EXIT_NO_SPACE" "$((${sizes% *} + 4096))" "${sizes#* }"
 }
 
+# Links each folder of $FILES, except those with mount tables, into $WORK/back. migrate can only copy a whole store there, and
+# then overwrites the same entries in $FILES. A second set of files would not fit into memory with a large store.
+share_folders_with_back() {
+  for folder in "$FILES"/* "$FILES"/namespaces/*/*; do
+    case ${folder##*/} in core | namespaces) continue ;; esac
+    link=$WORK/back/${folder#"$FILES"/}
+    [ ! -d "$folder" ] || { mkdir -p "${link%/*}" && ln -s "$folder" "$link"; }
+  done
+}
+
 # Builds the store of the trial's last two servers in $WORK/file. The program has merged the mount tables in $WORK/raft.
 make_trial_store() {
-  run_migrate /job/back.hcl "$WORK/back.log" ||
+  share_folders_with_back
+  # The entries are written one at a time, because writing NAME overwrites the file of NAME.temp.
+  run_migrate /job/back.hcl "$WORK/back.log" 1 ||
     finish "$EXIT_TABLES_NOT_READ" "{\"problem\":\"tables-not-read\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
   mkdir -p "$WORK/tables"
   hash_mount_tables "$WORK/back" | cut -c67- | while IFS= read -r table; do
@@ -39,8 +50,8 @@ make_trial_store() {
   hash_raft_mount_tables "$FILES" > "$WORK/replaced"
   convert_to_file_storage "$WORK/tables"
   build_isolated_view "$FILES"
-  cp -RL "$VIEW" "$WORK/file" 2> "$WORK/file.log" ||
-    finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/file.log")\"}"
+  # The servers may write through the links, because nothing reads $FILES afterwards.
+  mv "$VIEW" "$WORK/file"
 }
 
 # Saves the mount tables of a trial that has passed, and sets $tables to their number. The list `replaced` is written last,

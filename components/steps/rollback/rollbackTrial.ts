@@ -141,8 +141,8 @@ async function membershipOrThrow(ctx: StepContext<"rollbackMode">): Promise<Memb
 
 /**
  * Tries the rollback on a copy of the data, and compares the copy's content on Raft with its content on the old
- * storage. Both are read from the same isolated copy, so any difference is caused by the rollback. Both servers get their
- * entries from the same files, whose names are checked, so a sample of a large store shows that each mount loads.
+ * storage. Both are read from the same isolated copy, so any difference is caused by the rollback. Both servers have the
+ * same entries, whose names are checked, so a sample of a large store shows that each mount loads.
  */
 async function tryAndCompare(
   ctx: StepContext<ComparisonFields | "trial">,

@@ -36,7 +36,7 @@ describe("the trial of the rollback of a large store", () => {
       kv1: Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`many/${n}`, { n }])),
     });
     const [raft, old] = [content(), content()];
-    const { copy, ends } = trialJobs(fixture, (_job, start) => (start === 1 ? raft : old));
+    const { copy, ends, jobs } = trialJobs(fixture, (_job, start) => (start === 1 ? raft : old));
     ends.log = () => `${[1, 2, 3].map((n) => `@start ${n}\n@open ${n}\n`).join("")}@result 0 {}`;
     const run = (input = {}) =>
       tryStoppedStore(
@@ -47,7 +47,7 @@ describe("the trial of the rollback of a large store", () => {
       (await loadInventory(storeOf(fixture.kube), "rollback"))!.entries.filter(
         ({ kind, digests }) => kind === "kv1" && digests.length > 0,
       ).length;
-    return { fixture, old, run, readValues };
+    return { fixture, old, jobs, run, readValues };
   }
 
   it("reads the values of only a sample, and leaves the others for the comparison after the outage", async () => {
@@ -64,6 +64,13 @@ describe("the trial of the rollback of a large store", () => {
     await refuses(run(), "F23", /had 1 item missing or different/);
     old.kv1 = Object.fromEntries([...Object.keys(old.kv1), "many/7"].map((name) => [name, { n: -1 }]));
     await refuses(run(), "F23", /had 100 items missing or different/);
+  });
+
+  it("keeps its temporary files in memory with 100,000 secrets", async () => {
+    const { fixture, jobs, run } = await largeStore();
+    await fixture.done("rollback-trial", { entries: 180_000, bytes: 100_000_000 });
+    await run();
+    assert.match(JSON.stringify(jobs[0]!.spec?.template.spec?.volumes), /"Memory"/);
   });
 
   it("reads every value with inventory.strict", async () => {
