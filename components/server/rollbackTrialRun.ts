@@ -123,7 +123,8 @@ async function planCopy(
       "start-3.hcl": fileConfig,
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}`, COPY_OF: leader === undefined ? "volume" : "snapshot" },
-    memory: fitsMemory(size),
+    // The size is that of a snapshot, and a file has its entry in base64.
+    memory: fitsMemory({ ...size, bytes: (Number(size?.bytes) * 4) / 3 }),
     node,
   });
   return { name: "rollback trial", job, ...pod };

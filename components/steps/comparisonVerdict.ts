@@ -60,6 +60,8 @@ export interface VerdictOptions extends Omit<CompareOptions, "accepted"> {
   readonly refusesChanges?: boolean;
   /** Further warnings to show and to record. @default none */
   readonly warnings?: readonly string[];
+  /** Further lines for the file that `inventory.namesFile` names. @default none */
+  readonly furtherNames?: readonly string[];
 }
 
 /**
@@ -70,11 +72,19 @@ export function judgeLiveServer(
   ctx: StepContext<"accepted" | "namesFile">,
   before: Inventory,
   after: Inventory,
-  { stillIntact, isSampled, hasReadAll, refusesChanges, warnings: further = [], ...allowed }: VerdictOptions,
+  {
+    stillIntact,
+    isSampled,
+    hasReadAll,
+    refusesChanges,
+    warnings: further = [],
+    furtherNames = [],
+    ...allowed
+  }: VerdictOptions,
 ): ComparisonFacts {
   const options = { ...allowed, accepted: ctx.input.accepted };
   const comparison = compareInventory(before, after, options);
-  writeNames(ctx, () => differenceNames(before, after, options));
+  writeNames(ctx, () => [...furtherNames, ...differenceNames(before, after, options)]);
   const isStrict = options.inUse !== true;
   const warnings = [...further, ...decreaseWarnings(comparison)];
   for (const line of [...(isStrict ? differenceLines(comparison) : []), ...warnings]) ctx.log(line);

@@ -27,7 +27,8 @@ require_room_for_store() {
 }
 
 # Links each folder of $FILES, except those with mount tables, into $WORK/back. migrate can only copy a whole store there, and
-# then overwrites the same entries in $FILES. A second set of files would not fit into memory with a large store.
+# then overwrites the same entries in $FILES. A second set of files would not fit into memory with a large store. So $FILES gets
+# what the first server has written to those folders, but keeps the keyring with which the real rollback must open the tables.
 share_folders_with_back() {
   for folder in "$FILES"/* "$FILES"/namespaces/*/*; do
     case ${folder##*/} in core | namespaces) continue ;; esac

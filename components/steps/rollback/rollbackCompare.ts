@@ -128,7 +128,7 @@ function countLeftBehind(
 
 async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Facts<"rollback-compare">> {
   const before = await loadIfComplete(ctx, "rollback");
-  const hasReadAll = await readEverySecret(ctx, before);
+  const outsideSample = await readEverySecret(ctx, before);
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
   const pod = `${ctx.input.release}-0`;
   const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
@@ -147,7 +147,7 @@ async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Fa
   return judgeLiveServer(ctx, before, comparable, {
     volatile: [...ctx.input.volatile, TOKENS],
     inUse: ctx.input.strict !== true,
-    hasReadAll,
+    ...outsideSample,
     stillIntact:
       "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume. What the migration has paused stays paused until this step passes",
   });

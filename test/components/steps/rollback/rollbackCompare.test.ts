@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { mock } from "node:test";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory.ts";
 import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore.ts";
@@ -10,6 +12,7 @@ import { StepFixture } from "../../../support/fixtures/stepContext.ts";
 import { intercepted } from "../../../support/fakes/fakeOpenBao.ts";
 import { remedyOf } from "../../../../components/config/remedy.ts";
 import { notComparedSentence } from "../../../../components/run/comparisonLine.ts";
+import { tempFolder } from "../../../support/tempFolder.ts";
 import { storeOf } from "../../../support/fixtures/inventoryAccess.ts";
 
 /**
@@ -162,7 +165,11 @@ describe("the comparison after a rollback that keeps the writes", () => {
       it(`stops if ${path} cannot be read, and passes once the user accepts that`, async () => {
         const ctx = await afterSampledTrial();
         ctx.content.unreadable = [path];
-        const facts = await rollbackCompare.act(await followRemedy(ctx, /cannot read 1 secret/));
+        const accepting = await followRemedy(ctx, /cannot read 1 secret/);
+        const namesFile = join(tempFolder("names"), "names");
+        const facts = await rollbackCompare.act({ ...accepting, input: { ...accepting.input, namesFile } });
+        assert.match(facts.warnings!.join(), /cannot read 1 secret.*accepted/);
+        assert.match(readFileSync(namesFile, "utf8"), /^cannot be read: "\w+\/app\/\w+"$/m);
         assert.match(notComparedSentence(facts)!, /3 items that were only checked to exist/);
       });
 
@@ -179,7 +186,7 @@ describe("the comparison after a rollback that keeps the writes", () => {
         ctx.planted.set(`old/damaged-${n}`, 500);
       }
       const facts = await rollbackCompare.act(await followRemedy(ctx, /more than 100 reads failed/));
-      assert.equal(facts.lost, 0);
+      assert.match(facts.warnings!.join(), /outside the trial's sample were not read/);
     });
   });
 
