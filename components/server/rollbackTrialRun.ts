@@ -123,7 +123,7 @@ async function planCopy(
       "start-3.hcl": fileConfig,
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}`, COPY_OF: leader === undefined ? "volume" : "snapshot" },
-    // The size is that of a snapshot, and a file has its entry in base64.
+    // `size` counts the raw bytes of a snapshot. The extracted files store them in base64, which takes a third more.
     memory: fitsMemory({ ...size, bytes: (Number(size?.bytes) * 4) / 3 }),
     node,
   });

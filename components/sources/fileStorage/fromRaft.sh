@@ -26,9 +26,10 @@ require_room_for_store() {
   require_room "$EXIT_NO_SPACE" "$((${sizes% *} + 4096))" "${sizes#* }"
 }
 
-# Links each folder of $FILES, except those with mount tables, into $WORK/back. migrate can only copy a whole store there, and
-# then overwrites the same entries in $FILES. A second set of files would not fit into memory with a large store. So $FILES gets
-# what the first server has written to those folders, but keeps the keyring with which the real rollback must open the tables.
+# The trial needs only the mount tables from Raft, but migrate always copies the whole store into $WORK/back. A second set of
+# files would not fit into memory with a large store. So this function links the folders of $FILES into $WORK/back, and migrate
+# overwrites their entries with what the first test server has left on Raft. No folder core/ is linked, so the last two servers
+# must open the new tables with the original keyring, as the server does after the real rollback.
 share_folders_with_back() {
   for folder in "$FILES"/* "$FILES"/namespaces/*/*; do
     case ${folder##*/} in core | namespaces) continue ;; esac
