@@ -92,6 +92,8 @@ export function pulumiEnv(): NodeJS.ProcessEnv {
     // An old language host that ignores the project's runtime options would type-check the program before
     // every run. `npm run check` already does that.
     PULUMI_NODEJS_TRANSPILE_ONLY: "true",
+    // The program sets the provider's option enablePatchForce, which a plugin older than 4.29 only reads from here.
+    ...(kubernetesPlugin() === "stand-in" && { PULUMI_K8S_ENABLE_PATCH_FORCE: "true" }),
   };
 }
 

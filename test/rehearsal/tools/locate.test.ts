@@ -37,6 +37,14 @@ describe("the search for the rehearsal's tools", () => {
     assert.ok(executablesOnPath("pulumi").includes(pulumi));
   });
 
+  it("tells only the older Kubernetes plugin through the environment to take over conflicting fields", () => {
+    fake(join(bin, "pulumi"), "v3.259.0");
+    fake(join(partDir(partOf("pulumi-language-nodejs")), "pulumi-language-nodejs"));
+    assert.equal(pulumiEnv()["PULUMI_K8S_ENABLE_PATCH_FORCE"], undefined);
+    fake(join(partDir(partOf("pulumi-resource-kubernetes")), "pulumi-resource-kubernetes"));
+    assert.equal(pulumiEnv()["PULUMI_K8S_ENABLE_PATCH_FORCE"], "true");
+  });
+
   it("prefers a suitable version on PATH to the one in the cache", () => {
     fake(join(partDir(partOf("helm")), "helm"));
     const own = fake(join(bin, "helm"), "v3.18.0");
