@@ -1,7 +1,8 @@
 // The trial of a rollback reads only a sample of a large store. This reads every secret from the real server after the
 // outage instead. OpenBao's encryption detects any changed byte and any other name, so a secret that can be read has arrived.
 import { remedyOf, withRemedy } from "../../config/remedy.ts";
-import type { Inventory } from "../../openbao/inventory/entries.ts";
+import { covers } from "../../openbao/inventory/coverage.ts";
+import type { Inventory, InventoryEntry } from "../../openbao/inventory/entries.ts";
 import { isSecret } from "../../openbao/inventory/inventory.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
 import { entryId } from "../../openbao/storageEntries/entryNames.ts";
@@ -13,16 +14,21 @@ import { acceptIds, type VerdictOptions } from "../comparisonVerdict.ts";
 import { takeInventoryFromPod } from "../inventorySteps.ts";
 import { whereNamesAre, writeNames } from "../namesFile.ts";
 
+/** What the comparison has to add to its result. */
+interface Reading extends Pick<VerdictOptions, "hasReadAll" | "warnings" | "furtherNames"> {
+  /** The ids of the secrets outside the sample that the reading has not found. A listing may still show their names. */
+  readonly notFound?: ReadonlySet<string>;
+}
+
 /**
  * Reads nothing if no trial of this rollback has left secrets out, or if the user has chosen to do without this proof.
  * @param onRaft what the trial has read. The comparison judges the secrets whose values it has
- * @returns what the comparison has to add to its result
  * @throws Refused if a secret cannot be read, and the user has not accepted that (F23)
  */
 export async function readEverySecret(
   ctx: StepContext<ComparisonFields>,
   onRaft: Inventory | undefined,
-): Promise<Pick<VerdictOptions, "hasReadAll" | "warnings" | "furtherNames">> {
+): Promise<Reading> {
   const { kube, input } = ctx;
   // A later trial, on the stopped store, has no secrets at all.
   const trials = (await readState(ctx)).afterMigration().step("rollback-trial").results;
@@ -36,20 +42,32 @@ export async function readEverySecret(
       warnings: ["warning: as you have chosen, the secrets outside the trial's sample were not read"],
     };
 
-  const now = await takeInventoryFromPod(ctx, `${input.release}-0`, { before: onRaft }).catch(
-    (error: Error) => {
-      throw withRemedy(error, [
-        ...remedyOf(error),
-        "Only if this keeps failing, finish the rollback without the proof that every secret can be read:",
-        acceptIds(ctx, [skipId]),
-      ]);
-    },
+  const now = await readEveryFolder(ctx, onRaft).catch((error: Error) => {
+    throw withRemedy(error, [
+      ...remedyOf(error),
+      "Only if this keeps failing, finish the rollback without the proof that every secret can be read:",
+      acceptIds(ctx, [skipId]),
+    ]);
+  });
+  const sample = new Set(onRaft?.entries.filter(({ digests }) => digests.length > 0).map(({ id }) => id));
+  const outsideSample = (inventory: Inventory | undefined): InventoryEntry[] =>
+    inventory?.entries.filter((entry) => isSecret(entry) && !sample.has(entry.id)) ?? [];
+  const notFound = idsOf(outsideSample(onRaft)).difference(idsOf(now.entries));
+  const unreadable = outsideSample(now).filter(({ digests }) =>
+    digests.some((one) => /^(\d+:)?u$/.test(one)),
   );
-  const names = unreadableOutsideSample(now, onRaft).map((name) => `cannot be read: ${JSON.stringify(name)}`);
-  if (names.length === 0) return { hasReadAll: (now.unlisted ?? []).length === 0 };
+  const names = unreadable
+    .filter(({ name }) => !input.volatile.some((path) => covers(path, name)))
+    .map(({ name }) => `cannot be read: ${JSON.stringify(name)}`);
+  if (names.length === 0)
+    return { notFound, hasReadAll: unreadable.length === 0 && (now.unlisted ?? []).length === 0 };
   const finding = `OpenBao cannot read ${amount(names.length, "secret")}, or a version of each`;
   if (input.accepted?.includes(damageId) === true)
-    return { warnings: [`warning: ${finding}, which you have accepted [F23]`], furtherNames: names };
+    return {
+      notFound,
+      warnings: [`warning: ${finding}, which you have accepted [F23]`],
+      furtherNames: names,
+    };
   writeNames(ctx, () => names);
   throw new Refused(
     `the server is available, but ${finding}. The trial has read only a sample, so such a secret may have been damaged on Raft already. ` +
@@ -63,11 +81,20 @@ export async function readEverySecret(
   );
 }
 
-/** Returns the names of the KV secrets that could not be read in each version, and whose values the trial has not read. */
-function unreadableOutsideSample(now: Inventory, onRaft: Inventory | undefined): string[] {
-  const sample = new Set(onRaft?.entries.filter(({ digests }) => digests.length > 0).map(({ name }) => name));
-  return now.entries
-    .filter((entry) => isSecret(entry) && !sample.has(entry.name))
-    .filter(({ digests }) => digests.some((digest) => /^(\d+:)?u$/.test(digest)))
-    .map(({ name }) => name);
+/** @throws Error if a folder cannot be listed that the trial could list, because its secrets were not read then */
+async function readEveryFolder(
+  ctx: StepContext<ComparisonFields>,
+  onRaft: Inventory | undefined,
+): Promise<Inventory> {
+  const now = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before: onRaft });
+  const { size } = new Set(now.unlisted).difference(new Set(onRaft?.unlisted));
+  if (size > 0)
+    throw new Error(
+      `the server is available, but it has failed to list ${amount(size, "folder")}, so not every secret was read`,
+    );
+  return now;
+}
+
+function idsOf(entries: readonly InventoryEntry[]): Set<string> {
+  return new Set(entries.map(({ id }) => id));
 }

@@ -128,7 +128,7 @@ function countLeftBehind(
 
 async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Facts<"rollback-compare">> {
   const before = await loadIfComplete(ctx, "rollback");
-  const outsideSample = await readEverySecret(ctx, before);
+  const { notFound, ...outsideSample } = await readEverySecret(ctx, before);
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
   const pod = `${ctx.input.release}-0`;
   const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
@@ -140,8 +140,8 @@ async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Fa
   const leftOut = [...empty.map(({ path }) => path), ...NOT_ON_COPIES];
   const described = empty.map(({ path, type }) => `${path} (${type})`);
   const onCopy = new Set(before.entries.map(({ id }) => id));
-  const entries = withoutIssuers(now).entries.filter(
-    ({ id, name }) => onCopy.has(id) || !leftOut.some((path) => covers(path, name)),
+  const entries = withoutIssuers(now).entries.filter(({ id, name }) =>
+    onCopy.has(id) ? notFound?.has(id) !== true : !leftOut.some((path) => covers(path, name)),
   );
   const comparable = { ...now, entries, notCompared: [...now.notCompared, ...described] };
   return judgeLiveServer(ctx, before, comparable, {

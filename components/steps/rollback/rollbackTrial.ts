@@ -148,7 +148,8 @@ async function tryAndCompare(
   ctx: StepContext<ComparisonFields | "trial">,
   options: RollbackTrialOptions,
 ): Promise<Facts<"rollback-trial">> {
-  const mayBeLarge = (options.size?.entries ?? Infinity) > MAX_SMALL_STORE;
+  // The copy of a stopped store has no secrets, so a listing would only lengthen the outage.
+  const mayBeLarge = options.leader !== undefined && (options.size?.entries ?? Infinity) > MAX_SMALL_STORE;
   const { facts, onRaft, onFiles, sampled } = await runRollbackTrial(ctx, {
     ...options,
     chooseSample: mayBeLarge ? (listing) => chooseSample(ctx, listing) : undefined,

@@ -173,7 +173,31 @@ describe("the comparison after a rollback that keeps the writes", () => {
         assert.match(notComparedSentence(facts)!, /3 items that were only checked to exist/);
       });
 
-    it("also does so if the trial was repeated on the stopped store, without any secrets", async () => {
+    it("counts a secret as deleted if it is listed, but a read does not find it", async () => {
+      const ctx = await afterSampledTrial();
+      const { deleted: byClient } = await rollbackCompare.act(ctx);
+      ctx.planted.set("old/app/db", 404);
+      const facts = await rollbackCompare.act(ctx);
+      assert.equal(facts.deleted, byClient! + 1);
+      assert.match(notComparedSentence(facts)!, /2 items that were only checked to be readable/);
+    });
+
+    it("stops if a folder cannot be listed, and reads its secrets in the next run", async () => {
+      const ctx = await afterSampledTrial();
+      ctx.planted.set("old/app/", 500);
+      await assert.rejects(rollbackCompare.act(ctx), /failed to list 1 folder/);
+      ctx.planted.clear();
+      assert.match(notComparedSentence(await rollbackCompare.act(ctx))!, /3 items .* to be readable/);
+    });
+
+    it("tolerates an unreadable secret under a volatile path, without calling it readable", async () => {
+      const ctx = await afterSampledTrial();
+      ctx.content.unreadable = ["old/app/db"];
+      const facts = await rollbackCompare.act({ ...ctx, input: { ...ctx.input, volatile: ["old/app"] } });
+      assert.match(notComparedSentence(facts)!, /only checked to exist/);
+    });
+
+    it("also reads every secret if the trial was repeated on the stopped store, without any secrets", async () => {
       const ctx = await afterSampledTrial({ sampled: false, withoutMounts: true });
       ctx.content.unreadable = ["old/app/db"];
       await assert.rejects(rollbackCompare.act(ctx), /cannot read 1 secret/);
