@@ -308,7 +308,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     claims: [
       KEPT_WRITES,
       `after the rollback, ${LEDGER}`,
-      `after the rollback, ${IDENTITY}`,
+      `after the migration, ${IDENTITY}`,
       `after the rollback, ${USER_FILES}`,
       "cleanup removed the old store that it was asked to, and left Raft's own files",
       "the old PebbleDB store is fenced",
