@@ -57,7 +57,8 @@ export async function readServerState(ctx: StepContext): Promise<ServerState> {
   };
 }
 
-function readSealStatus(ctx: StepContext, pod: string): Promise<SealStatus | undefined> {
+/** Waits for a server that is busy. Returns undefined if the server is down, or stays silent. */
+export function readSealStatus(ctx: StepContext, pod: string): Promise<SealStatus | undefined> {
   const seconds = Math.min(BUSY_SECONDS, ctx.input.podTimeoutSeconds);
   return settledStatus(ctx.bao(pod), seconds, () => ctx.log(`${pod} is busy and has not answered yet`));
 }

@@ -3,13 +3,13 @@
 import { KubeError } from "../../cluster/kubeClient.ts";
 import { own } from "../../config/commands.ts";
 import { OpenBaoUnreachable } from "../../openbao/openBaoClient.ts";
-import { peerOf, raftPeers, sealStatusIfUp, UnexpectedReply } from "../../openbao/openBaoStatus.ts";
+import { peerOf, raftPeers, UnexpectedReply } from "../../openbao/openBaoStatus.ts";
 import { memberHealth, restoreVoters, voterProblems } from "../../openbao/raftVotes.ts";
 import type { Obstacle, StepContext } from "../../run/step.ts";
 import { until } from "../../run/until.ts";
 import { untilCaughtUp } from "../../server/catchUp.ts";
 import { leaderAfterElection } from "../../server/leader.ts";
-import { podNames, readServerState } from "../../server/serverState.ts";
+import { podNames, readSealStatus, readServerState } from "../../server/serverState.ts";
 
 const SHOW_STATUS = ["This shows the state of each server, and how to unseal one:", own("status")];
 
@@ -34,8 +34,9 @@ async function findProblem(ctx: StepContext): Promise<Obstacle | undefined> {
   if (pods.length !== replicas)
     return { why: `the StatefulSet has ${pods.length} replicas, expected ${replicas}` };
   for (const pod of pods) {
-    const status = await sealStatusIfUp(ctx.bao(pod));
-    if (status?.storageType !== "raft" || status.sealed)
+    const status = await readSealStatus(ctx, pod);
+    if (status === undefined) return { why: `${pod} does not answer`, remedy: SHOW_STATUS };
+    if (status.storageType !== "raft" || status.sealed)
       return { why: `${pod} is not unsealed on Raft`, remedy: SHOW_STATUS };
   }
   const leader = await leaderAfterElection(ctx, pods);

@@ -13,7 +13,8 @@ import { followGit } from "./followGit.ts";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease.ts";
 import { StepFixture, RELEASE, pausedOnRaft } from "../../../../support/fixtures/stepContext.ts";
 import { awaitsMerge, refusesToAct } from "../../../../support/refuses.ts";
-import { fakeServer, peer } from "../../../../support/fakes/fakeOpenBao.ts";
+import { NoAnswer, OpenBaoUnreachable } from "../../../../../components/openbao/openBaoClient.ts";
+import { fakeServer, intercepted, peer } from "../../../../support/fakes/fakeOpenBao.ts";
 import { tempFolder } from "../../../../support/tempFolder.ts";
 import { logTo } from "../../../../support/printed.ts";
 import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../../components/chart/modes.ts";
@@ -136,7 +137,7 @@ describe("stage land without a Git checkout", () => {
       /openbao-1 is not unsealed/,
       "a follower is sealed",
     ],
-    [2, { up: false }, /openbao-2 is not unsealed/, "a follower is down"],
+    [2, { up: false }, /openbao-2 does not answer/, "a follower is down"],
   ] as const)
     it(`resumes nothing while ${problem}, and succeeds once the cluster has recovered (F43)`, async () => {
       await moved();
@@ -149,6 +150,20 @@ describe("stage land without a Git checkout", () => {
       fixture.threeVoters();
       assert.equal((await runPhases(resume, context("resume"))).result, "done");
     });
+
+  it("waits for a follower that is too busy to answer the first request", async () => {
+    await moved(raft(), false);
+    await fixture.done("land-git");
+    const ctx = context("resume");
+    let asked = 0;
+    const bao = intercepted(ctx, ({ pod, path }) => {
+      if (pod === "openbao-2" && path === "/v1/sys/seal-status" && asked++ === 0)
+        throw new OpenBaoUnreachable("openbao-2: silent", { cause: new NoAnswer("late") });
+      return undefined;
+    });
+    assert.equal((await runPhases(resume, { ...ctx, bao })).result, "done");
+    assert.ok(asked > 1);
+  });
 
   it("finishes even on a degraded cluster if an interrupted run has passed the point of no return", async () => {
     await moved(raft(), false);
