@@ -26,6 +26,8 @@ import { linkKubernetesPlugin } from "../../rehearsal/tools/pluginHome.ts";
 import { toolPath } from "../../rehearsal/tools/tools.ts";
 import { CONTENT, POINTS, type Point } from "./record.ts";
 
+const MAX_RUNS = 5;
+
 export function passed(run: PulumiRun): PulumiRun {
   assert.equal(run.code, 0, run.output.slice(-4000));
   return run;
@@ -74,12 +76,23 @@ export class ReleasedMigration {
   async reach(point: Point): Promise<void> {
     const where = POINTS[point];
     await this.stack.select(where.stage);
-    if (!("failpoint" in where)) return void passed(await this.stack.up());
-    const { code, output } = await this.stack.startUp({ [FAILPOINT]: where.failpoint }).done;
+    if (!("failpoint" in where)) return void passed(await this.runRelease());
+    const { code, output } = await this.runRelease({ [FAILPOINT]: where.failpoint });
     const acted = await this.stepsWith("act");
     const seen = { failed: code !== 0, stop: acted.includes("stop"), unseal: acted.includes("unseal-0") };
     assert.deepEqual(seen, { failed: true, stop: true, unseal: false }, output.slice(-4000));
     await this.stack.cancel();
+  }
+
+  /**
+   * Runs `pulumi up` with the release. On a busy machine, Node 26 fails some requests of releases up to 1.5.0 before it sends
+   * them (see `isReset`), so a run that ends that way is repeated, as its user would do.
+   */
+  async runRelease(env: NodeJS.ProcessEnv = {}): Promise<PulumiRun> {
+    for (let attempt = 1; ; attempt++) {
+      const run = await this.stack.startUp(env).done;
+      if (run.code === 0 || attempt === MAX_RUNS || !run.output.includes("(socket hang up)")) return run;
+    }
   }
 
   /** Returns the step of each such entry in the journal. */

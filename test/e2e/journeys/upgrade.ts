@@ -73,7 +73,7 @@ export function upgradeInRollback(commit: string, until: Stage): void {
     await request("PUT", { policy: 'path "none" { capabilities = ["read"] }' });
     assert.equal(await request("GET"), 200);
     await migration.stack.select("cutover", { rollback: true });
-    const killed = await migration.stack.startUp({ [FAILPOINT]: "rollback-swap:1:before:kill" }).done;
+    const killed = await migration.runRelease({ [FAILPOINT]: "rollback-swap:1:before:kill" });
     const done = await migration.stepsWith("done");
     assert.ok(done.includes("rollback-stop") && !done.includes("rollback-swap"), killed.output.slice(-4000));
     await migration.stack.cancel();
