@@ -372,7 +372,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     from: "--all",
     setUp: "release e9bc9a6d has passed stage cutover",
     until: "land",
-    tests: (until) => upgrade("e9bc9a6d", "cutover", until),
+    tests: (until) => upgrade("e9bc9a6d", "cutover", until, { hasCache: true }),
     downloads: true,
   },
   {
@@ -380,7 +380,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     from: "--all",
     setUp: "release c603e2e2 has passed stage cutover",
     until: "land",
-    tests: (until) => upgrade("c603e2e2", "cutover", until),
+    tests: (until) => upgrade("c603e2e2", "cutover", until, { hasCache: true }),
     downloads: true,
   },
   {

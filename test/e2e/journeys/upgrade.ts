@@ -9,6 +9,7 @@ import { withServer } from "../../../rehearsal/cluster/servers.ts";
 import { PLATFORM_NAMES } from "../../../rehearsal/objects/names.ts";
 import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces.ts";
 import { changedNothing, summaryOf } from "../../../rehearsal/pulumi/runStages.ts";
+import { waiveTransitCache } from "../../../rehearsal/scenarios/stackConfig.ts";
 import { baoSession } from "../../../rehearsal/source/baoSession.ts";
 import { readSourceRootToken } from "../../../rehearsal/source/tokens.ts";
 import { verifySource } from "../../../rehearsal/source/verifySource.ts";
@@ -16,7 +17,11 @@ import { CONTENT, looksAgain, type Point } from "../../upgrades/record.ts";
 import { passed, ReleasedMigration } from "../../upgrades/releasedMigration.ts";
 import { oldStoreClaims } from "../../../rehearsal/claims/oldStoreClaims.ts";
 
-export function upgrade(commit: string, point: Point, until: Stage): void {
+/** The source's transit mounts, by their namespaces. */
+const TRANSIT_NAMESPACES = ["", "team-a", "team-a/blue"];
+
+/** @param hasCache the release has started Raft with the cache, so the user has to store the transit keys first */
+export function upgrade(commit: string, point: Point, until: Stage, { hasCache = false } = {}): void {
   const migration = new ReleasedMigration();
   before(async () => {
     await migration.begin(commit);
@@ -24,10 +29,27 @@ export function upgrade(commit: string, point: Point, until: Stage): void {
   });
   after(() => migration.end());
 
+  if (hasCache)
+    it("stops until the transit keys are stored, which the printed command does", async () => {
+      const { stack, kube } = migration;
+      await stack.select(until);
+      stack.useProgram();
+      assert.match((await stack.preview()).output, /1 problem.*- transit-cache: .*soft-delete-restore/s);
+      const token = await readSourceRootToken(kube);
+      await withServer(kube, { names: PLATFORM_NAMES }, async (bao) => {
+        for (const namespace of TRANSIT_NAMESPACES) {
+          const session = baoSession(bao, token).inNamespace(namespace);
+          const { keys } = await session.call("GET", "transit/keys?list=true");
+          for (const key of keys as string[])
+            await session.call("POST", `transit/keys/${key}/soft-delete-restore`);
+        }
+      });
+    });
+
   it("replaces and deletes no resource, and lets no finished step act again", async () => {
     const { stack } = migration;
     const [finished, acted] = [await migration.stepsWith("done"), await migration.stepsWith("act")];
-    await stack.select(until);
+    await stack.select(until, hasCache ? waiveTransitCache({ storage: "raft" }) : {});
     stack.useProgram();
     assert.doesNotMatch(summaryOf(passed(await stack.preview())), /to (delete|replace)/);
     passed(await stack.up());
