@@ -128,7 +128,8 @@ export async function tryStoppedStore(
   node: string | undefined,
 ): Promise<void> {
   const counted = (await resultOf(ctx, "rollback-trial")) ?? (await resultOf(ctx, "file-copy"));
-  const tried = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
+  // This copy has no secrets, so a listing for a sample would only lengthen the outage.
+  const tried = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node }, { maySample: false });
   const observed: Facts<"rollback-trial"> = { ...tried, withoutMounts: true };
   await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
 }
@@ -144,12 +145,12 @@ async function membershipOrThrow(ctx: StepContext<"rollbackMode">): Promise<Memb
  * storage. Both are read from the same isolated copy, so any difference is caused by the rollback. Both servers have the
  * same entries, whose names are checked, so a sample of a large store shows that each mount loads.
  */
-async function tryAndCompare(
+export async function tryAndCompare(
   ctx: StepContext<ComparisonFields | "trial">,
   options: RollbackTrialOptions,
+  { maySample = true } = {},
 ): Promise<Facts<"rollback-trial">> {
-  // The copy of a stopped store has no secrets, so a listing would only lengthen the outage.
-  const mayBeLarge = options.leader !== undefined && (options.size?.entries ?? Infinity) > MAX_SMALL_STORE;
+  const mayBeLarge = maySample && (options.size?.entries ?? Infinity) > MAX_SMALL_STORE;
   const { facts, onRaft, onFiles, sampled } = await runRollbackTrial(ctx, {
     ...options,
     chooseSample: mayBeLarge ? (listing) => chooseSample(ctx, listing) : undefined,

@@ -3,6 +3,7 @@ import { loadInventory } from "../../../../components/openbao/inventory/inventor
 import { resultOf } from "../../../../components/run/state/readState.ts";
 import {
   assertReadyToKeepWrites,
+  tryAndCompare,
   tryStoppedStore,
 } from "../../../../components/steps/rollback/rollbackTrial.ts";
 import { modelContent } from "../../../support/fakes/modelOpenBao.ts";
@@ -38,23 +39,24 @@ describe("the trial of the rollback of a large store", () => {
     const [raft, old] = [content(), content()];
     const { copy, ends, jobs } = trialJobs(fixture, (_job, start) => (start === 1 ? raft : old));
     ends.log = () => `${[1, 2, 3].map((n) => `@start ${n}\n@open ${n}\n`).join("")}@result 0 {}`;
+    const context = (input = {}) => ({
+      ...fixture.with(input),
+      bao: (pod: string) => (pod === "trial" ? copy() : fixture.context.bao(pod)),
+    });
     const run = (input = {}) =>
-      tryStoppedStore(
-        { ...fixture.with(input), bao: (pod) => (pod === "trial" ? copy() : fixture.context.bao(pod)) },
-        "node-a",
-      );
+      tryAndCompare(context(input), { quiet: [], size: { entries: 10_020, bytes: 1000 }, node: "node-a" });
+    const runStopped = () => tryStoppedStore(context(), "node-a");
     const readValues = async () =>
       (await loadInventory(storeOf(fixture.kube), "rollback"))!.entries.filter(
         ({ kind, digests }) => kind === "kv1" && digests.length > 0,
       ).length;
-    return { fixture, old, jobs, run, readValues };
+    return { fixture, old, jobs, run, runStopped, readValues };
   }
 
   it("reads the values of only a sample, and leaves the others for the comparison after the outage", async () => {
     const { fixture, run, readValues } = await largeStore();
-    await run();
+    assert.equal((await run()).sampled, true);
     assert.equal(await readValues(), 100);
-    assert.equal((await resultOf(fixture.context, "rollback-trial"))?.observed.sampled, true);
     assert.match(fixture.said.join(), /9,900 items that were only checked to exist.*read after the outage/);
   });
 
@@ -66,10 +68,16 @@ describe("the trial of the rollback of a large store", () => {
     await refuses(run(), "F23", /had 100 items missing or different/);
   });
 
+  it("takes no sample of a stopped store, whose trial runs in the outage", async () => {
+    const { fixture, runStopped } = await largeStore();
+    await runStopped();
+    assert.equal((await resultOf(fixture.context, "rollback-trial"))?.observed.sampled, false);
+  });
+
   it("keeps its temporary files in memory with 100,000 secrets", async () => {
-    const { fixture, jobs, run } = await largeStore();
+    const { fixture, jobs, runStopped } = await largeStore();
     await fixture.done("rollback-trial", { entries: 180_000, bytes: 100_000_000 });
-    await run();
+    await runStopped();
     assert.match(JSON.stringify(jobs[0]!.spec?.template.spec?.volumes), /"Memory"/);
   });
 
