@@ -26,10 +26,10 @@ require_room_for_store() {
   require_room "$EXIT_NO_SPACE" "$((${sizes% *} + 4096))" "${sizes#* }"
 }
 
-# The trial needs only the mount tables from Raft, but migrate always copies the whole store into $WORK/back. A second set of
-# files would not fit into memory with a large store. So this function links the folders of $FILES into $WORK/back, and migrate
-# overwrites their entries with what the first test server has left on Raft. No folder core/ is linked, so the last two servers
-# must open the new tables with the original keyring, as the server does after the real rollback.
+# Keeps the trial of a rollback from holding a large store in memory twice. The trial needs only the mount tables from Raft, but
+# bao operator migrate copies every entry to its destination, $WORK/back. So the folders there are links to the extracted files
+# in $FILES, which the copy overwrites. No folder core/ is linked, because the test servers on file storage must use the
+# original keyring, as the server does after the real rollback.
 share_folders_with_back() {
   for folder in "$FILES"/* "$FILES"/namespaces/*/*; do
     case ${folder##*/} in core | namespaces) continue ;; esac

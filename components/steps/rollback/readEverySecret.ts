@@ -14,9 +14,9 @@ import { acceptIds, type VerdictOptions } from "../comparisonVerdict.ts";
 import { takeInventoryFromPod } from "../inventorySteps.ts";
 import { whereNamesAre, writeNames } from "../namesFile.ts";
 
-/** What the comparison has to add to its result. */
+/** The result of reading every secret after a rollback, which step rollback-compare reports with its own. */
 interface Reading extends Pick<VerdictOptions, "hasReadAll" | "warnings" | "furtherNames"> {
-  /** The ids of the secrets outside the sample that the reading has not found. A listing may still show their names. */
+  /** The ids of secrets that the trial only listed, and that the server no longer returns, even if it lists them. */
   readonly notFound?: ReadonlySet<string>;
 }
 

@@ -128,7 +128,7 @@ export async function tryStoppedStore(
   node: string | undefined,
 ): Promise<void> {
   const counted = (await resultOf(ctx, "rollback-trial")) ?? (await resultOf(ctx, "file-copy"));
-  // This copy has no secrets, so a listing for a sample would only lengthen the outage.
+  // OpenBao is down during this trial, and the copied store has no KV secrets from which to choose a sample.
   const tried = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node }, { maySample: false });
   const observed: Facts<"rollback-trial"> = { ...tried, withoutMounts: true };
   await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
