@@ -3,6 +3,7 @@
 import { remedyOf, withRemedy } from "../../config/remedy.ts";
 import { covers } from "../../openbao/inventory/coverage.ts";
 import type { Inventory, InventoryEntry } from "../../openbao/inventory/entries.ts";
+import { hiddenByFailedListing } from "../../openbao/inventory/failedListings.ts";
 import { isSecret } from "../../openbao/inventory/inventory.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
 import { entryId } from "../../openbao/storageEntries/entryNames.ts";
@@ -81,16 +82,17 @@ export async function readEverySecret(
   );
 }
 
-/** @throws Error if a folder cannot be listed that the trial could list, because its secrets were not read then */
+/** @throws Error if a folder cannot be listed in which the trial has found secrets, unless they are volatile */
 async function readEveryFolder(
   ctx: StepContext<ComparisonFields>,
   onRaft: Inventory | undefined,
 ): Promise<Inventory> {
   const now = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before: onRaft });
-  const { size } = new Set(now.unlisted).difference(new Set(onRaft?.unlisted));
-  if (size > 0)
+  const hidden = (onRaft?.entries ?? []).filter(isSecret).filter(hiddenByFailedListing(now));
+  const unread = hidden.filter(({ name }) => !ctx.input.volatile.some((path) => covers(path, name)));
+  if (unread.length > 0)
     throw new Error(
-      `the server is available, but it has failed to list ${amount(size, "folder")}, so not every secret was read`,
+      `the server is available, but a failed listing has left ${amount(unread.length, "secret")} unread`,
     );
   return now;
 }

@@ -185,9 +185,16 @@ describe("the comparison after a rollback that keeps the writes", () => {
     it("stops if a folder cannot be listed, and reads its secrets in the next run", async () => {
       const ctx = await afterSampledTrial();
       ctx.planted.set("old/app/", 500);
-      await assert.rejects(rollbackCompare.act(ctx), /failed to list 1 folder/);
+      await assert.rejects(rollbackCompare.act(ctx), /failed listing has left \d+ secrets? unread/);
       ctx.planted.clear();
       assert.match(notComparedSentence(await rollbackCompare.act(ctx))!, /3 items .* to be readable/);
+    });
+
+    it("tolerates a volatile folder that cannot be listed", async () => {
+      const ctx = await afterSampledTrial();
+      ctx.planted.set("old/app/", 500);
+      const facts = await rollbackCompare.act({ ...ctx, input: { ...ctx.input, volatile: ["old/app"] } });
+      assert.equal(facts.outsideSample, undefined);
     });
 
     it("tolerates an unreadable secret under a volatile path, without calling it readable", async () => {
