@@ -30,6 +30,7 @@ import { raftStartChecks } from "./raft/raftStartChecks.ts";
 import { raftWriteChecks } from "./raft/raftWriteChecks.ts";
 import { rehearsalChecks } from "./backup/rehearsalChecks.ts";
 import { rollbackChecks } from "./rollback/rollbackChecks.ts";
+import { roomChecks } from "./storage/roomChecks.ts";
 import { seLinuxChecks } from "./storage/seLinuxChecks.ts";
 import { shareChecks } from "./keys/shareChecks.ts";
 import { sourceChecks } from "./server/sourceChecks.ts";
@@ -68,6 +69,7 @@ export const checks: readonly Check[] = [
   ...veleroChecks,
   ...outsideCopyChecks,
   ...volumeChecks,
+  ...roomChecks,
   ...storeLocationChecks,
   ...volumeUserChecks,
   ...seLinuxChecks,

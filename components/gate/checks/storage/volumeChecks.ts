@@ -1,4 +1,3 @@
-import { amount } from "../../../text/text.ts";
 import {
   fail,
   failIfAny,
@@ -13,47 +12,20 @@ import {
 } from "../check.ts";
 import { peerOf } from "../../../openbao/openBaoStatus.ts";
 import { valueOr } from "../../read/observed.ts";
-import { reaches } from "../../../config/configSchema.ts";
-import {
-  cutoverIsUnderWay,
-  endsOutage,
-  isDataMigrated,
-  hasLanded,
-  hasLeftOldStore,
-  migrationIn,
-  server0,
-} from "../../derived/progress.ts";
+import { cutoverIsUnderWay, isDataMigrated, migrationIn } from "../../derived/progress.ts";
 import { hasRun, isSetAside } from "../../../run/setAside.ts";
-import type { ClaimTemplateView } from "../../../cluster/readWorkload.ts";
-import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes.ts";
-import {
-  classOf,
-  isMadeByHand,
-  type ClaimView,
-  type StorageClassView,
-} from "../../read/storage/readStorage.ts";
 import type { ClusterState } from "../../read/clusterState.ts";
-import { withFollowersDue } from "../shared/withFollowersDue.ts";
 import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies.ts";
-import { docsPath, kubectl } from "../../../config/commands.ts";
-import { applyValues, stayWithOneNode } from "../shared/remedyParts.ts";
+import { kubectl } from "../../../config/commands.ts";
+import { applyValues } from "../shared/remedyParts.ts";
 import { CLAIM_IN_DELETION } from "../../../server/successor/references.ts";
 import type { Remedy } from "../../../config/remedy.ts";
 import type { OpenEbsVolume } from "../../read/storage/readOpenEbs.ts";
 import { bytesOf } from "../../../cluster/fields.ts";
 import { serverValues } from "../shared/valuesRemedy.ts";
-import { claimSizeCheck } from "./claimSizeCheck.ts";
+import { followerVolumeChecks } from "./followerVolumeChecks.ts";
 import { headlessService } from "../../../chart/objects.ts";
 import { VALUES } from "../../../chart/values.ts";
-import { FILE_STORAGE } from "../../../sources/fileStorage/fileStorage.ts";
-import { sourceKind } from "../../../sources/sourceKinds.ts";
-
-const GIB = 1024 ** 3;
-/**
- * The free space, in bytes, that Raft needs in addition. An empty Raft store preallocates two files of 16
- * MiB, and the same amount again is reserved for the log.
- */
-export const RAFT_FLOOR = 64 * 1024 ** 2;
 
 /** Checks the servers' volumes, and the StatefulSet fields that could make the Helm upgrade fail. */
 export const volumeChecks: readonly Check[] = [
@@ -243,79 +215,7 @@ export const volumeChecks: readonly Check[] = [
       applyValues(config),
     ],
   },
-  {
-    id: "storage-class",
-    stage: "every",
-    hazard: { ids: ["F37"], loss: "the followers' pods stay Pending, because they get no volume" },
-    severity: "block",
-    waivable: false,
-    followersOnly: true,
-    examines: "the StorageClass of each volumeClaimTemplate",
-    judge: withFollowersDue(({ statefulSet, storageClasses, claims }) => {
-      const expected =
-        "every volumeClaimTemplate names a StorageClass that exists, or there is a default one";
-      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
-        judgeObserved(storageClasses, expected, (classes) =>
-          failIfAny(
-            set.claimTemplates
-              .filter((one) => !classes.some(({ name }) => name === classOf(one, classes)))
-              .filter((one) => !isBoundByName(one, classes, valueOr(claims, [])))
-              .map(
-                ({ name, storageClass }) =>
-                  `${name}: no ${storageClass === undefined ? "default StorageClass" : `"${storageClass}"`}`,
-              ),
-            "all exist",
-            expected,
-          ),
-        ),
-      );
-    }),
-    remedy: [
-      "Create the missing StorageClass, or mark one as the default. This lists them:",
-      kubectl(["get", "storageclass"], "cluster"),
-    ],
-  },
-  // See kubernetes.io, Persistent Volumes: static provisioning.
-  {
-    id: "free-volumes",
-    stage: "every",
-    hazard: { ids: ["F37"], loss: "the followers' pods stay Pending, because they get no volume" },
-    severity: "block",
-    waivable: true,
-    followersOnly: true,
-    examines:
-      "the Available PersistentVolumes, if a claim template's StorageClass does not provision volumes",
-    judge: withFollowersDue((state, { release, replicas }) => {
-      const expected = "a free volume for each claim of each follower, accessible from that follower's node";
-      const set = valueOr(state.statefulSet, undefined);
-      const wanted = findClaimsNeedingVolumes(state, release, replicas);
-      if (set === undefined || wanted.length === 0)
-        return notApplicable("no volume has to be created by hand");
-      // A migration in progress may have begun with a Role that cannot list PersistentVolumes, and must be
-      // able to finish with that Role.
-      if (!state.freeVolumes.known && isDataMigrated(state)) return notApplicable(state.freeVolumes.why);
-      return judgeObserved(state.freeVolumes, expected, (free) => {
-        const taken = valueOr(state.pods, []).map(({ node }) => node);
-        const left = claimsWithoutVolume(wanted, free, set, valueOr(state.nodes, []), taken);
-        if (left[0] === undefined) return pass(amount(wanted.length, "volume"), expected);
-        const { storageClass, template } = left[0];
-        const spreadAdvice =
-          set.spreadKeys.length > 0
-            ? ` Put each follower's local volumes on a different node, and none on ${taken.join(" or ")}.`
-            : "";
-        return fail(
-          `no provisioner creates volumes of storage class "${storageClass}", and there is no free volume for ${shortList(left.map(({ name }) => name))}`,
-          expected,
-          [
-            `Create a PersistentVolume for each of these claims, as you did for ${template.name}-${release}-0. It needs storageClassName "${storageClass}", at least ${template.size}, and an empty folder that the server's user can write to.${spreadAdvice}`,
-            ...stayWithOneNode(),
-          ],
-        );
-      });
-    }),
-    remedy: `Create a PersistentVolume for each claim of each follower. To count them, this check needs permission to list persistentvolumes (${docsPath("security.md#kubernetes-permissions")}).`,
-  },
-  claimSizeCheck,
+  ...followerVolumeChecks,
   // A StatefulSet's podManagementPolicy is immutable, and the chart has changed its default from Parallel to
   // OrderedReady. See the commits 81a328b and 33bdef7 of openbao/openbao-helm.
   {
@@ -359,157 +259,7 @@ export const volumeChecks: readonly Check[] = [
     remedy:
       "Set these Helm values to what the StatefulSet has now. Kubernetes does not allow these fields to change.",
   },
-  {
-    id: "data-room",
-    stage: "backup",
-    hazard: {
-      ids: ["F33", "F34"],
-      loss: "the volume fills up during the copy, while the server is stopped, and the new store is left incomplete",
-    },
-    severity: "block",
-    waivable: true,
-    examines: "the kubelet's usage statistics for the claim data-<release>-0",
-    judge: (state, { release }) => {
-      const copies = state.method.copiesEntries;
-      const { roomFactor } = sourceKind(server0(state)?.seal.storageType) ?? FILE_STORAGE;
-      const expected = copies
-        ? `free space for the backup copy, the Raft store and its log: ${roomFactor} times the used space`
-        : "free space for a new Raft store next to the old one: as much as is used now, plus Raft's log";
-      if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
-      if (state.method.keepsStore) return notApplicable("this migration method does not copy the store");
-      if (!copies && valueOr(state.release, undefined)?.mode !== "raft")
-        return notApplicable("no old Raft store is kept next to the new one");
-      // The kubelet counts a complete or partial backup copy as used space. Only step file-copy can tell that
-      // copy from the data.
-      if (copies && migrationIn(state).step("file-copy").hasRun)
-        return notApplicable(
-          "the backup copy has begun, and its step file-copy measures the free space itself",
-        );
-      const fallbackNote = copies
-        ? "step file-copy measures the data"
-        : "no step measures the space, so check yourself that a second copy of the store fits";
-      // A user with permissions in only one namespace cannot query the kubelets. Step file-copy measures the
-      // free space itself before it copies anything.
-      if (!state.volumeUse.known) return notApplicable(`${state.volumeUse.why}; ${fallbackNote}`);
-      return judgeObserved(state.volumeUse, expected, (list) => {
-        const use = list.find((one) => one.claim === `data-${release}-0`);
-        if (use === undefined)
-          return notApplicable(`the kubelet reported no usage for the data volume; ${fallbackNote}`);
-        const size = bytesOf(valueOr(state.claims, []).find((one) => one.name === use.claim)?.size ?? "");
-        if (size !== undefined && use.capacityBytes > 2 * size) {
-          return notApplicable(
-            `the volume shares a disk with ${formatGib(use.availableBytes)} free; ${fallbackNote}`,
-          );
-        }
-        const needed = (copies ? roomFactor : 1) * use.usedBytes + RAFT_FLOOR;
-        const found = `${formatGib(use.availableBytes)} free, ${formatGib(needed)} needed`;
-        // The used space includes any outdated files from before a conversion, which are far larger than the database.
-        if (use.availableBytes < needed && sourceKind(server0(state)?.seal.storageType)?.isDatabase === true)
-          return notApplicable(`the volume may also have other files; ${fallbackNote}`);
-        return use.availableBytes >= needed ? pass(found, expected) : fail(found, expected);
-      });
-    },
-    remedy: ({ release }) =>
-      `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion. The next preview then shows how the followers get the same size.`,
-  },
-  // See hashicorp/vault#18943; suxess-it/kubriX#519.
-  {
-    id: "audit-room",
-    stage: "every",
-    hazard: {
-      ids: ["I34", "F35"],
-      loss: "a full audit volume blocks every request, while the pod's probes still pass",
-    },
-    severity: "block",
-    waivable: true,
-    examines:
-      "the kubelet's usage statistics for the audit volumes. The migration's own requests are logged, too, so a volume that also has less than 1 GiB free stops the stages backup to land",
-    judge: (state, config) => {
-      const { volumeUse, claims, pods } = state;
-      const mayFillUp =
-        reaches(config.stage, "backup") &&
-        !hasLanded(state) &&
-        !endsOutage(state, config) &&
-        valueOr(volumeUse, []).some(
-          ({ claim, availableBytes, capacityBytes }) =>
-            claim.startsWith(`audit-${config.release}-`) &&
-            availableBytes < Math.min(2 ** 30, capacityBytes / 10),
-        );
-      const expected = "at least 10 % free on every audit volume";
-      const judgement = judgeObserved(claims, expected, (list) => {
-        const audit = list.filter((claim) => claim.template === "audit");
-        if (audit.length === 0) return notApplicable("no audit volume");
-        return judgeObserved(volumeUse, expected, (uses) => {
-          const measured = uses.filter((use) => audit.some((claim) => claim.name === use.claim));
-          if (measured.length === 0) return unread("the kubelets reported no usage statistics", expected);
-          const free = (use: (typeof uses)[number]) => use.availableBytes / Math.max(1, use.capacityBytes);
-          const full = measured
-            .filter((use) => free(use) < 0.1)
-            .map((use) => `${use.claim} on ${use.node}: ${Math.floor(free(use) * 100)} % free`);
-          const running = valueOr(pods, [])
-            .filter((pod) => pod.phase === "Running")
-            .map((pod) => pod.ordinal);
-          const unmeasured = audit
-            .filter((claim) => running.includes(claim.ordinal))
-            .filter((claim) => !measured.some((use) => use.claim === claim.name))
-            .map((claim) => `no usage statistics for ${claim.name}`);
-          return full.length === 0 && unmeasured.length > 0
-            ? unclear(
-                shortList(unmeasured),
-                expected,
-                "If the pod has just started, run the preview again in a few minutes. Otherwise check the free space yourself, because its kubelet does not report it.",
-              )
-            : failIfAny(
-                [...full, ...unmeasured],
-                `${amount(measured.length, "volume")} with enough free space`,
-                expected,
-              );
-        });
-      });
-      return { ...judgement, isOnlyWarning: !mayFillUp };
-    },
-    remedy: "Rotate the audit log or move it away, or expand the volume.",
-  },
 ];
-
-/**
- * Returns true if a PersistentVolumeClaim from this template is already bound with the template's storage
- * class name. Statically provisioned volumes bind by that name, so the StorageClass object need not exist.
- */
-function isBoundByName(
-  template: ClaimTemplateView,
-  classes: readonly StorageClassView[],
-  claims: readonly ClaimView[],
-): boolean {
-  return claims.some(
-    (one) =>
-      one.template === template.name &&
-      one.phase === "Bound" &&
-      one.storageClass === classOf(template, classes),
-  );
-}
-
-/**
- * Returns the followers' PersistentVolumeClaims that are not bound yet and whose volumes have to be created
- * by hand.
- */
-function findClaimsNeedingVolumes(state: ClusterState, release: string, replicas: number): WantedClaim[] {
-  if (!state.storageClasses.known) return [];
-  const [classes, claims] = [state.storageClasses.value, valueOr(state.claims, [])];
-  const templates = (valueOr(state.statefulSet, undefined)?.claimTemplates ?? []).filter(
-    (one) => isMadeByHand(one, classes) && isBoundByName(one, classes, claims),
-  );
-  return Array.from({ length: replicas - 1 }, (_, at) => at + 1)
-    .flatMap((ordinal) =>
-      templates.map((template) => ({
-        name: `${template.name}-${release}-${ordinal}`,
-        ordinal,
-        template,
-        storageClass: classOf(template, classes),
-      })),
-    )
-    .filter(({ name }) => !claims.some((one) => one.name === name && one.phase === "Bound"));
-}
 
 /** Returns true if the pod is a voter of the Raft cluster, or if the list of peers could not be read. */
 function mayBeVoter(state: ClusterState, pod: string): boolean {
@@ -521,10 +271,6 @@ function mayBeVoter(state: ClusterState, pod: string): boolean {
 function normaliseSize(quantity: string | undefined): string | undefined {
   if (quantity === undefined) return undefined;
   return String(bytesOf(quantity) ?? quantity);
-}
-
-function formatGib(bytes: number): string {
-  return `${(bytes / GIB).toFixed(2)} GiB`;
 }
 
 function shareVolumeRemedy({ resource, name, object }: OpenEbsVolume): Remedy {

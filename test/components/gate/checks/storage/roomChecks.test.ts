@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { RAFT_FLOOR } from "../../../../../components/gate/checks/storage/volumeChecks.ts";
+import { RAFT_FLOOR } from "../../../../../components/gate/checks/storage/roomChecks.ts";
 import { NONE, RESEED, soleRaftFixture } from "../../../../support/fixtures/carryFixtures.ts";
 import {
   configOf,
