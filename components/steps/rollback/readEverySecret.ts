@@ -3,7 +3,6 @@
 import { remedyOf, withRemedy } from "../../config/remedy.ts";
 import { covers } from "../../openbao/inventory/coverage.ts";
 import type { Inventory, InventoryEntry } from "../../openbao/inventory/entries.ts";
-import { hiddenByFailedListing } from "../../openbao/inventory/failedListings.ts";
 import { isSecret } from "../../openbao/inventory/inventory.ts";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore.ts";
 import { entryId } from "../../openbao/storageEntries/entryNames.ts";
@@ -82,17 +81,20 @@ export async function readEverySecret(
   );
 }
 
-/** @throws Error if a folder cannot be listed in which the trial has found secrets, unless they are volatile */
+/**
+ * @throws Error if a folder cannot be listed, unless it is volatile or the trial could not list it either. That the trial
+ * has found no secret in it does not make it empty
+ */
 async function readEveryFolder(
   ctx: StepContext<ComparisonFields>,
   onRaft: Inventory | undefined,
 ): Promise<Inventory> {
   const now = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before: onRaft });
-  const hidden = (onRaft?.entries ?? []).filter(isSecret).filter(hiddenByFailedListing(now));
-  const unread = hidden.filter(({ name }) => !ctx.input.volatile.some((path) => covers(path, name)));
+  const excused = [...ctx.input.volatile, ...(onRaft?.unlisted ?? [])];
+  const unread = (now.unlisted ?? []).filter((folder) => !excused.some((path) => covers(path, folder)));
   if (unread.length > 0)
     throw new Error(
-      `the server is available, but a failed listing has left ${amount(unread.length, "secret")} unread`,
+      `the server is available, but it has failed to list ${amount(unread.length, "folder")}, so not every secret was read`,
     );
   return now;
 }

@@ -135,11 +135,15 @@ describe("the comparison after a rollback that keeps the writes", () => {
   });
 
   describe("after a trial that has read only a sample", () => {
+    async function saveTrialOf({ kube }: AnyContext, copy: ModelOpenBao): Promise<void> {
+      const hmacKey = await inventoryKey(kube, "openbao");
+      const names = await takeInventory(copy, "token", { hmacKey, namesOnly: true });
+      await saveInventory(storeOf(kube), "rollback", names);
+    }
+
     async function afterSampledTrial(...laterTrials: object[]) {
       const ctx = await afterClientDelete();
-      const hmacKey = await inventoryKey(ctx.kube, "openbao");
-      const names = await takeInventory(new ModelOpenBao(ctx.content), "token", { hmacKey, namesOnly: true });
-      await saveInventory(storeOf(ctx.kube), "rollback", names);
+      await saveTrialOf(ctx, new ModelOpenBao(ctx.content));
       for (const observed of [{ sampled: true }, ...laterTrials])
         await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
       return ctx;
@@ -185,9 +189,38 @@ describe("the comparison after a rollback that keeps the writes", () => {
     it("stops if a folder cannot be listed, and reads its secrets in the next run", async () => {
       const ctx = await afterSampledTrial();
       ctx.planted.set("old/app/", 500);
-      await assert.rejects(rollbackCompare.act(ctx), /failed listing has left \d+ secrets? unread/);
+      await assert.rejects(rollbackCompare.act(ctx), /failed to list 1 folder/);
       ctx.planted.clear();
       assert.match(notComparedSentence(await rollbackCompare.act(ctx))!, /3 items .* to be readable/);
+    });
+
+    it("stops if a folder cannot be listed that a client has created since the trial", async () => {
+      const ctx = await afterSampledTrial();
+      ctx.content.kv1["new/db"] = {};
+      ctx.planted.set("old/new/", 500);
+      await followRemedy(ctx, /failed to list 1 folder/);
+    });
+
+    it("stops if a folder cannot be listed, although the trial was repeated without any secrets", async () => {
+      const ctx = await afterSampledTrial({ sampled: false, withoutMounts: true });
+      await saveTrialOf(ctx, new ModelOpenBao({ ...ctx.content, kv1: {}, kv2: {} }));
+      ctx.planted.set("old/", 500);
+      await followRemedy(ctx, /failed to list 1 folder/);
+    });
+
+    it("stops if a folder cannot be listed, although the trial's inventory is gone", async () => {
+      const ctx = await afterSampledTrial();
+      await ctx.kube.remove("/api/v1/namespaces/openbao/secrets/openbao-raft-migration-inventory-rollback");
+      ctx.planted.set("old/", 500);
+      await followRemedy(ctx, /failed to list 1 folder/);
+    });
+
+    it("tolerates a folder that the trial could not list either, without calling all secrets readable", async () => {
+      const ctx = await afterSampledTrial();
+      const damaged = new ModelOpenBao(ctx.content);
+      for (const { planted } of [damaged, ctx]) planted.set("old/app/", 500);
+      await saveTrialOf(ctx, damaged);
+      assert.match(notComparedSentence(await rollbackCompare.act(ctx))!, /only checked to exist/);
     });
 
     it("tolerates a volatile folder that cannot be listed", async () => {
