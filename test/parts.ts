@@ -25,9 +25,17 @@ const IN_MEMORY = ["--require", "./test/support/tempInMemory.cjs"];
 /** A unit test that runs as a part of its own must not see the developer's Pulumi login either. */
 const ISOLATED = ["--require", "./test/support/noPulumiLogin.cjs"];
 
-function mocha(files: string, ...options: string[]): readonly string[] {
+function mocha(files: string | readonly string[], ...options: string[]): readonly string[] {
   const load = ["--no-config", "--require", "./test/support/rootHooks.ts"];
-  return ["node_modules/.bin/mocha", "--exit", ...options, ...load, "--timeout", "3600000", files];
+  return [
+    "node_modules/.bin/mocha",
+    "--exit",
+    ...options,
+    ...load,
+    "--timeout",
+    "3600000",
+    ...[files].flat(),
+  ];
 }
 
 export const UNIT_TESTS: Part = {
@@ -75,7 +83,7 @@ const RAFT_CONTRACTS = [
   "transitProbe",
   "fileOrRaft/differences",
   "fileOrRaft/survey",
-];
+].map((name) => `test/contract/${name}.test.ts`);
 
 /** The contract tests that run whole Pulumi programs. */
 const PULUMI_CONTRACTS = "commandPlugin|package|stage";
@@ -105,11 +113,7 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
     name: "contracts-2.7",
     from: "--all",
     builds: [TEST_BUILD_BINARY],
-    command: [
-      "env",
-      `BAO=${TEST_BUILD_VERSION}`,
-      ...mocha(`test/contract/{${RAFT_CONTRACTS.join()}}.test.ts`, ...IN_MEMORY),
-    ],
+    command: ["env", `BAO=${TEST_BUILD_VERSION}`, ...mocha(RAFT_CONTRACTS, ...IN_MEMORY)],
   },
   { name: "file-or-raft-races", from: "--all", command: mocha("test/contract/fileOrRaft/races.test.ts") },
   {
