@@ -10,7 +10,7 @@ import { runPhases } from "../../components/steps/runStep.ts";
 import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders.ts";
 import { PgpHolders } from "../../rehearsal/keyHolders/pgpHolders.ts";
 import { ensureTools } from "../../rehearsal/tools/tools.ts";
-import { baoBinary, ensureBao } from "../support/realServer/baoBinary.ts";
+import { ensureBao, linkToBao } from "../support/realServer/baoBinary.ts";
 import { initialised, type Keys, RealBao } from "../support/realServer/realBao.ts";
 import { realStep } from "../support/realServer/realStep.ts";
 import { messageText } from "../../components/run/stepOutput.ts";
@@ -45,7 +45,7 @@ describe("step harden-shares with the real OpenBao", () => {
   /** Runs locally the command that a key holder would run with kubectl exec. */
   function typeHere(command: string, home: string, ...secrets: string[]): Promise<string> {
     const words = command.replace(/^.* -- /, "");
-    return terminalWith(baoBinary())(`BAO_ADDR=${server.address} ${words}`, home, ...secrets);
+    return terminalWith(linkToBao())(`BAO_ADDR=${server.address} ${words}`, home, ...secrets);
   }
 
   /** Returns the step's context, with `key` in the key Secret. `hear` receives each message of the run. */

@@ -14,7 +14,7 @@ import { KEY_SERVER } from "../../rehearsal/objects/names.ts";
 import { parseSeal } from "../../rehearsal/options/seal.ts";
 import { STATIC, TRANSIT } from "../../rehearsal/source/sealValues.ts";
 import { documentedToken } from "../../rehearsal/source/tokens.ts";
-import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary.ts";
+import { ensureBao, linkToBao, pathWithBao } from "../support/realServer/baoBinary.ts";
 import { PLAIN, RealBao } from "../support/realServer/realBao.ts";
 
 /** Returns a function that creates servers, each in its own folder. They are stopped after the suite. */
@@ -79,7 +79,7 @@ describe("the seals of the rehearsal's source, on a real OpenBao (F24)", () => {
     const one = server("people");
     await one.start();
     const { shares } = await init(one.bao, parseSeal("people:3/2")!);
-    const type = terminalWith(baoBinary());
+    const type = terminalWith(linkToBao());
     const command = `bao operator unseal -address=${one.address}`;
     const typed = async (share: string) => await type(command, one.folder, share);
     assert.match(await typed(wrongShare(shares[0]!)), /^Sealed\s+true\s*$/m);

@@ -1,6 +1,6 @@
 // The OpenBao that the contract tests run. The variable BAO selects another one, in the same way as `rehearse --openbao`.
 import { symlinkSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { isAtLeast } from "../../../components/text/version.ts";
 import { findOpenBao, toolOf } from "../../../rehearsal/cluster/openBaoBuild.ts";
 import { OPENBAO_VERSION } from "../../../rehearsal/objects/names.ts";
@@ -31,9 +31,14 @@ export function baoBinary(): string {
   return build.binary ?? toolPath(toolOf(build));
 }
 
-/** Returns a PATH on which the command `bao` is the OpenBao under test, whatever its file is called. */
+/** Returns a link to the OpenBao under test that is called `bao`, whatever its file is called. */
+export function linkToBao(): string {
+  const link = join(tempFolder("bao"), "bao");
+  symlinkSync(baoBinary(), link);
+  return link;
+}
+
+/** Returns a PATH on which the command `bao` is the OpenBao under test. */
 export function pathWithBao(): string {
-  const folder = tempFolder("bao");
-  symlinkSync(baoBinary(), join(folder, "bao"));
-  return [folder, process.env["PATH"]].join(delimiter);
+  return [dirname(linkToBao()), process.env["PATH"]].join(delimiter);
 }
