@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+// @ts-expect-error Mocha has no types for this module.
 import { lookupFiles } from "mocha/lib/cli/lookup-files.js";
 import { ON_A_CLUSTER, WITHOUT_CLUSTER } from "./parts.ts";
 
